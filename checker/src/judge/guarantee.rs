@@ -1,11 +1,11 @@
 //! What a system guarantees to its clients, and whether a history keeps it.
 
-use super::objects::{LastWriters, MultiValues, WholeSets};
 use super::outcome::{Judgement, UnsupportedOp};
-use super::replicated::{self, views};
+use super::replicated::set::Conflict;
+use super::replicated::{by_key, counter, grow_set, register, set};
 use super::{ModelKind, Settings, level_report};
 use crate::levels::Level;
-use crate::recorded::History;
+use crate::recorded::{History, Val};
 use crate::search::Budget;
 use crate::words::listed;
 
@@ -31,6 +31,7 @@ impl Guarantee {
             ModelKind::GSet
             | ModelKind::Counter
             | ModelKind::Set
+            | ModelKind::OrSet
             | ModelKind::MvRegister
             | ModelKind::LwwRegister => &[Level::Linearizable, Level::Eventual],
             _ => &[Level::Linearizable],
@@ -65,18 +66,23 @@ impl Guarantee {
         history: &History,
         budget: &Budget<'_>,
     ) -> Result<Judgement, UnsupportedOp> {
+        let registers = |part: &History| register::judge(part, self.model, settings.initial);
+        let has_final_reads = || history.origins.iter().any(|origin| origin.is_final);
         let judgement = match (self.model, self.level) {
             (model, Level::Linearizable) => model.judge(settings, history, budget)?,
-            (ModelKind::Counter, _) => replicated::counter::judge(history)?,
-            (ModelKind::GSet, _) => replicated::grow_set::judge(history)?,
+            (ModelKind::Counter, _) => by_key(history, counter::judge)?,
+            (ModelKind::GSet, _) => by_key(history, grow_set::judge)?,
+            (ModelKind::Set, _) => by_key(history, |part| set::judge(part, Conflict::EitherWins))?,
+            (ModelKind::OrSet, _) => by_key(history, |part| set::judge(part, Conflict::AddWins))?,
+            (ModelKind::MvRegister | ModelKind::LwwRegister, _) => by_key(history, registers)?,
+            (model, Level::Eventual) if model.has_levels() && has_final_reads() => {
+                by_key(history, registers)?
+            }
             (model, level) if model.has_levels() => {
                 let linearizable = model.judge(settings, history, budget)?;
                 let report = level_report(history, settings, Some(level), budget)?;
                 report.judgement(level, linearizable)
             }
-            (ModelKind::Set, _) => views::judge(&WholeSets::default(), history, budget)?,
-            (ModelKind::MvRegister, _) => views::judge(&MultiValues::default(), history, budget)?,
-            (ModelKind::LwwRegister, _) => views::judge(&LastWriters::default(), history, budget)?,
             (model, level) => {
                 let doubt = format!(
                     "{} histories are not judged as {}.",
@@ -98,13 +104,13 @@ impl Guarantee {
     /// Whether waiting longer cannot improve the judgement: the copies of a replicated object agree
     /// and lack nothing, or nothing is replicated late.
     #[must_use]
-    pub fn has_converged(self, history: &History) -> bool {
+    pub fn has_converged(self, settings: &Settings, history: &History) -> bool {
+        let is_one = || history.ops.iter().all(|op| op.key == Val::NULL);
         match (self.model, self.level) {
-            (ModelKind::Counter, Level::Eventual) => replicated::counter::has_converged(history),
-            (ModelKind::GSet, Level::Eventual) => replicated::grow_set::has_converged(history),
+            (ModelKind::Counter, Level::Eventual) if is_one() => counter::has_converged(history),
+            (ModelKind::GSet, Level::Eventual) if is_one() => grow_set::has_converged(history),
             (_, Level::Eventual) => {
-                let settings = Settings::default();
-                let judge = |budget: &Budget<'_>| self.judge(&settings, history, budget);
+                let judge = |budget: &Budget<'_>| self.judge(settings, history, budget);
                 // Whether copies differ is found without a search.
                 let judged = Budget::AMPLE.share(CONVERGENCE_STEPS, judge);
                 judged.is_ok_and(|judgement| judgement.violations.is_empty())

@@ -36,6 +36,8 @@ pub enum ModelKind {
     PriorityQueue,
     /// A set with add and remove.
     Set,
+    /// An observed-remove set: of a concurrent add and removal the add wins.
+    OrSet,
     /// A lock with one holder.
     Mutex,
     /// A lock with several holders (--permits).
@@ -82,7 +84,7 @@ impl Default for Settings {
 
 impl ModelKind {
     /// All models.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::Register,
         Self::CasRegister,
         Self::Kv,
@@ -93,6 +95,7 @@ impl ModelKind {
         Self::Stack,
         Self::PriorityQueue,
         Self::Set,
+        Self::OrSet,
         Self::Mutex,
         Self::Semaphore,
         Self::Log,
@@ -138,6 +141,10 @@ impl ModelKind {
             Self::Stack => ("stack", "What was put in last comes out first"),
             Self::PriorityQueue => ("priority-queue", "What is greatest comes out first"),
             Self::Set => ("set", "A set that is added to and removed from"),
+            Self::OrSet => (
+                "or-set",
+                "A set in which an add wins over a removal that has not seen it",
+            ),
             Self::Mutex => ("mutex", "A lock that one can hold"),
             Self::Semaphore => ("semaphore", "A lock that several can hold (--permits)"),
             Self::Log => ("log", "Values in the order in which they were appended"),
@@ -175,7 +182,7 @@ impl ModelKind {
             Self::Stack => function.call(Containers::new(Discipline::Last)),
             Self::PriorityQueue => function.call(Containers::new(Discipline::Greatest)),
             // Whether a set will be read whole is not known while its history grows.
-            Self::Set => function.call(WholeSets::default()),
+            Self::Set | Self::OrSet => function.call(WholeSets::default()),
             Self::Mutex => function.call(Locks::new(1)),
             Self::Semaphore => function.call(Locks::semaphores(settings.permits)),
             Self::Log => function.call(Logs::default()),
@@ -206,7 +213,7 @@ impl ModelKind {
     ) -> Result<Judgement, UnsupportedOp> {
         let orders = settings.with_orders;
         match self {
-            Self::Set => judge_set(history, budget, orders),
+            Self::Set | Self::OrSet => judge_set(history, budget, orders),
             Self::Log => judge(&Logs::of(history), history, budget, orders),
             _ => self.with(settings, Linearizable(history, budget, orders)),
         }

@@ -16,6 +16,7 @@ impl HistoryBuilder {
             node: self.values().text(&op.node),
             is_final: op.is_final,
         };
+        self.skip_to(op.index);
         self.take_live(op, EventKind::Invoke, (&op.value, op.time_ns), origin)
     }
 
@@ -25,8 +26,14 @@ impl HistoryBuilder {
     /// See [`take`](Self::take).
     pub fn complete(&mut self, op: &Operation) -> Result<(), Problem> {
         let end = &op.completion;
+        self.skip_to(end.index);
         let what = (&end.value, end.time_ns);
         self.take_live(&op.invocation, end.kind, what, Origin::default())
+    }
+
+    /// Events of other objects keep their places, so that evidence cites the lines of the run.
+    fn skip_to(&mut self, index: u64) {
+        self.position = self.position.max(index.try_into().unwrap_or(u32::MAX));
     }
 
     fn take_live(

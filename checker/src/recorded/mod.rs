@@ -125,18 +125,23 @@ impl History {
     #[must_use]
     pub fn only(&self, numbers: impl IntoIterator<Item = u32>) -> Self {
         let numbers: Vec<u32> = numbers.into_iter().collect();
-        let op = |number: &u32| self.ops[*number as usize];
-        let ops: Vec<Recorded> = numbers.iter().map(op).collect();
-        Self {
-            keys: Keys::of(ops.iter().map(|op| op.key)),
-            open: Open::of(&ops),
-            ops,
+        let mut part = Self {
             values: self.values.clone(),
             functions: self.functions.clone(),
             processes: self.processes.clone(),
             faults: self.faults.clone(),
-            origins: numbers.iter().map(|number| self.origin(*number)).collect(),
-        }
+            ..Self::default()
+        };
+        part.select(self, &numbers);
+        part
+    }
+
+    /// Replaces the operations of a part by others of the whole history; values are not copied.
+    pub(crate) fn select(&mut self, whole: &Self, numbers: &[u32]) {
+        self.ops = numbers.iter().map(|n| whole.ops[*n as usize]).collect();
+        self.origins = numbers.iter().map(|n| whole.origin(*n)).collect();
+        self.keys = Keys::of(self.ops.iter().map(|op| op.key));
+        self.open = Open::of(&self.ops);
     }
 }
 

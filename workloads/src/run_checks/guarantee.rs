@@ -125,7 +125,8 @@ impl Monitor for GuaranteeMonitor {
     }
 
     fn has_converged(&self) -> bool {
-        self.guarantee.has_converged(self.history.so_far())
+        self.guarantee
+            .has_converged(&self.settings, self.history.so_far())
     }
 
     fn finish(&mut self) -> CheckResult {

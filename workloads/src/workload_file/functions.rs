@@ -170,7 +170,7 @@ pub(super) fn functions(model: ModelKind) -> &'static [Function] {
         ModelKind::CasRegister | ModelKind::Kv => KEYED,
         ModelKind::Counter => COUNTER,
         ModelKind::GSet => &SET[..2],
-        ModelKind::Set => SET,
+        ModelKind::Set | ModelKind::OrSet => SET,
         ModelKind::Queue | ModelKind::FifoQueue => QUEUE,
         ModelKind::Stack => STACK,
         ModelKind::PriorityQueue => PRIORITY_QUEUE,

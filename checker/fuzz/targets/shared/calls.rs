@@ -71,7 +71,7 @@ pub(crate) fn calls(model: ModelKind) -> &'static [Call] {
             Call("take", NOTHING, VALUES),
             Call("peek", NOTHING, VALUES),
         ],
-        ModelKind::Set => &[
+        ModelKind::Set | ModelKind::OrSet => &[
             Call("add", SAME, &["#", "true", "false"]),
             Call("remove", SAME, &["#", "true", "false"]),
             Call("contains", SAME, TRUTHS),

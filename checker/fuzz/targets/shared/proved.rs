@@ -32,7 +32,7 @@ impl Written {
             ModelKind::Set if history.functions.iter().any(|name| **name == *"read") => {
                 self.by(history, WholeSets::default())
             }
-            ModelKind::Set => self.by(history, Sets::default()),
+            ModelKind::Set | ModelKind::OrSet => self.by(history, Sets::default()),
             ModelKind::Mutex => self.by(history, Locks::new(1)),
             ModelKind::Semaphore => self.by(history, Locks::new(settings.permits)),
             ModelKind::Log => self.by(history, Logs::default()),

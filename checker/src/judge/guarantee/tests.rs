@@ -41,31 +41,6 @@ fn a_register_is_judged_by_the_level_asked_for() {
     assert_eq!(sequential.summary, "The history is sequential.");
 }
 
-/// A replicated set from which values are removed, read whole at n0 and n1 in the end.
-fn removed_set(ends: [&[i64]; 2]) -> crate::run::CheckResult {
-    let mut history = TestHistory::new();
-    history.ok("n0", "add", 1, ());
-    history.ok("n1", "add", 2, ());
-    history.ok("n1", "read", (), [2]);
-    history.ok("n0", "remove", 1, ());
-    history.finally();
-    for (node, end) in ["n0", "n1"].into_iter().zip(ends) {
-        history.ok(node, "read", (), end.to_vec());
-    }
-    history.judge(ModelKind::Set, Level::Eventual)
-}
-
-#[test]
-fn eventual_consistency_is_defined_for_models_without_a_rule() {
-    assert_eq!(removed_set([&[2], &[2]]).verdict, Verdict::Valid);
-    // Causality is not demanded: the removal of 1 may have come before its add.
-    assert_eq!(removed_set([&[1, 2], &[1, 2]]).verdict, Verdict::Valid);
-    for ends in [[&[2][..], &[1, 2]], [&[], &[]], [&[1], &[1]]] {
-        let result = removed_set(ends);
-        assert_eq!(result.verdict, Verdict::Invalid, "{ends:?}: {result:?}");
-    }
-}
-
 proptest! {
     /// A history that a single copy explains is eventually consistent too.
     #[test]

@@ -31,6 +31,7 @@ pub use sets::Sets;
 pub(super) use sets::reported_change;
 pub use texts::Texts;
 pub use versions::{LastWriters, MultiValues};
+pub(super) use versions::{clocked, pair, stamped};
 pub use whole_sets::WholeSets;
 
 use crate::recorded::{History, Recorded};

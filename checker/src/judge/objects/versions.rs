@@ -271,11 +271,11 @@ fn unknown_function(function: &str) -> String {
     format!("a register with versions has the functions write and read, and not `{function}`")
 }
 
-fn pair(history: &History, value: Val) -> Option<[Val; 2]> {
+pub(in crate::judge) fn pair(history: &History, value: Val) -> Option<[Val; 2]> {
     history.values.items(value)?.try_into().ok()
 }
 
-fn stamped(history: &History, value: Val) -> Result<Stamped<Entry>, String> {
+pub(in crate::judge) fn stamped(history: &History, value: Val) -> Result<Stamped<Entry>, String> {
     let found = pair(history, value).and_then(|[value, timestamp]| {
         let billionths = billionths(history, timestamp)?;
         Some((billionths, Entry { value, timestamp }))
@@ -300,7 +300,7 @@ fn billionths(history: &History, number: Val) -> Option<i128> {
     }
 }
 
-fn clocked(history: &History, value: Val) -> Result<Clocked<Val>, String> {
+pub(in crate::judge) fn clocked(history: &History, value: Val) -> Result<Clocked<Val>, String> {
     let found = pair(history, value).and_then(|[value, clock]| {
         let entries = history.values.items(clock)?.iter();
         let entries = entries.map(|entry| u64::try_from(entry.as_integer()?).ok());

@@ -4,18 +4,54 @@
 //! nodes had time to exchange what they know, all copies are equal and lack nothing that was
 //! acknowledged.
 //!
-//! - `counter`, `grow_set`: near-linear rules with explanations.
-//! - `views`: the definition for any object, by search. It is the oracle of the rules.
+//! - `counter`, `grow_set`, `set`, `register`: near-linear rules with explanations.
+//! - `views`: the definition for any object, by search. It is the oracle of the rules in tests.
 
+mod copies;
 pub(super) mod counter;
 pub(super) mod grow_set;
+pub(super) mod register;
+pub(super) mod set;
+#[cfg(test)]
+mod tests;
+#[cfg(test)]
 pub(super) mod views;
 
 use serde_json::Value;
 
-use super::outcome::{UnsupportedOp, Violation};
+use super::by_key::{ByKey, KeyOps};
+use super::outcome::{Judgement, UnsupportedOp, Violation};
 use crate::integer;
 use crate::recorded::{History, Recorded, Val};
+
+/// Applies a rule for one object to the operations of each key.
+pub(super) fn by_key(
+    history: &History,
+    rule: impl Fn(&History) -> Result<Judgement, UnsupportedOp>,
+) -> Result<Judgement, UnsupportedOp> {
+    let (mut all, mut part) = (Judgement::default(), None);
+    for key_ops in ByKey::of(history).groups() {
+        let KeyOps::These(numbers) = key_ops else {
+            return rule(history);
+        };
+        let part = part.get_or_insert_with(|| history.only([]));
+        part.select(history, numbers);
+        let one = rule(part)?;
+        all.noun = one.noun;
+        all.objects += 1;
+        all.judged += one.judged;
+        all.violation_count += one.violation_count;
+        all.doubt = all.doubt.or(one.doubt);
+        if let Some(mut first) = one.violations.into_iter().next() {
+            first.key = part.ops[0].key;
+            for op in first.ops.iter_mut().chain(&mut first.proof) {
+                *op = numbers[*op as usize];
+            }
+            all.violations.push(first);
+        }
+    }
+    Ok(all)
+}
 
 /// The function of an operation, without synonyms.
 fn function<'a>(history: &'a History, op: &Recorded) -> &'a str {

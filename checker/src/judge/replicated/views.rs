@@ -30,14 +30,6 @@ pub(super) enum OwnUpdates {
 }
 
 /// Judges each object by what every node shows of it.
-pub(in crate::judge) fn judge<O: Object>(
-    object: &O,
-    history: &History,
-    budget: &Budget<'_>,
-) -> Result<Judgement, UnsupportedOp> {
-    judge_own(object, OwnUpdates::Finally, history, budget)
-}
-
 pub(super) fn judge_own<O: Object>(
     object: &O,
     own: OwnUpdates,

@@ -408,7 +408,7 @@ proptest! {
         let result = judge(play(&moves, [end, other]));
         let history = play(&moves, [end, other]).into_history();
         let sets = crate::judge::GrowingSets::default();
-        let judged = views::judge(&sets, &history, &Budget::AMPLE).expect("operations of a set");
+        let judged = views::judge_own(&sets, views::OwnUpdates::Finally, &history, &Budget::AMPLE).expect("operations of a set");
         let is_valid = judged.violations.is_empty();
         prop_assert_eq!(is_valid, result.verdict != Verdict::Invalid, "{:?}", result);
     }
