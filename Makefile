@@ -78,6 +78,7 @@ fuzz: ## Fuzz the readers and rules of histories, a minute each: needs nightly R
 # Most tests of random histories are told how many to try when they are compiled; tests by proptest
 # that do not say a number themselves read it when they run.
 nightly: setup exact ## Try twenty times as many random histories, repeat programs: takes hours
+	@SEEDS=20 $(CARGO) test --locked --release -p harness --test exercises
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) $(CARGO) test --locked --release --workspace \
 		--lib --test fuzz_targets -- --include-ignored
 

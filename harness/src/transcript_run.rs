@@ -1,7 +1,7 @@
-//! Runs one transcript case against a real program: lines in, lines out, one process.
+//! Runs one transcript case against real programs: lines in, lines out.
 //!
 //! `pacing` decides when a line is sent, `record` what is kept of the output, and `note` describes
-//! the end; all three are pure. This module connects them to the supervisor.
+//! the end; all three are pure. This module connects them to the `processes`.
 
 #![expect(
     clippy::disallowed_methods,
@@ -10,6 +10,7 @@
 
 mod note;
 mod pacing;
+mod processes;
 mod record;
 #[cfg(test)]
 mod tests;
@@ -19,14 +20,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use checker::Verdict;
-use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use workloads::transcript::{Case, TranscriptResult};
 
-use crate::supervisor::{
-    Exit, ExitStatus, Limits, NodeEvent, NodeEventKind, Program, StartError, Supervisor,
-};
+use crate::supervisor::{Exit, ExitStatus, NodeEventKind, Program, StartError};
 use pacing::Pacing;
+use processes::Processes;
 use record::Record;
 
 /// Maximum time to exit after all expected output.
@@ -74,19 +73,18 @@ pub async fn run_transcript(
     dir: &Path,
     cpu: Duration,
 ) -> io::Result<TranscriptRun> {
-    let (sender, events) = mpsc::channel(64);
-    let names = ["program".to_owned()];
-    let limits = Limits {
-        cpu,
-        ..Limits::default()
-    };
-    let supervisor = Supervisor::new(program, dir, &names, limits, sender)?;
     let now = Instant::now();
     let mut session = Session {
         case,
-        supervisor,
-        events,
-        pacing: Pacing::new(&case.input, Duration::from_millis(case.timeout_ms)),
+        processes: Processes::start(case, program, dir, cpu)?,
+        running: 0,
+        blamed: case
+            .nodes
+            .iter()
+            .position(|node| !case.peers.contains_key(node))
+            .unwrap_or(0),
+        pause_end: None,
+        pacing: Pacing::new(&case.input, Duration::from_millis(case.limit_ms())),
         record: Record::default(),
         started: None,
         deadline: now + START_TIMEOUT,
@@ -95,9 +93,10 @@ pub async fn run_transcript(
     };
     let ending = session.run().await;
     let time = session.elapsed();
-    session.supervisor.shutdown().await;
-    session.drain();
-    let stderr_tail = session.supervisor.stderr_tail(0);
+    session.shut_down().await;
+    let stderr_tail = session.processes.0[session.blamed]
+        .supervisor
+        .stderr_tail(0);
     let mut result = case.judge(&session.record.lines);
     let outcome = note::Outcome {
         case,
@@ -123,8 +122,13 @@ pub async fn run_transcript(
 /// State of a case while its program runs.
 struct Session<'a> {
     case: &'a Case,
-    supervisor: Supervisor,
-    events: mpsc::Receiver<NodeEvent>,
+    processes: Processes,
+    /// Number of processes that have started.
+    running: usize,
+    /// The process whose stderr is shown.
+    blamed: usize,
+    /// When the pause before the next line of input ends.
+    pause_end: Option<Duration>,
     pacing: Pacing<'a>,
     record: Record,
     started: Option<Instant>,
@@ -137,14 +141,14 @@ struct Session<'a> {
 impl Session<'_> {
     /// Runs the program until there is nothing more to wait for.
     async fn run(&mut self) -> Ending {
-        self.supervisor.start(0);
         loop {
-            self.send_input();
-            let wake = self.wake();
+            let now = self.elapsed();
+            self.send_input(now);
+            let wake = self.wake(now);
             tokio::select! {
-                event = self.events.recv() => {
-                    let Some(event) = event else { return Ending::Stopped };
-                    if let Some(ending) = self.on_event(event.kind) {
+                (number, event) = self.processes.next() => {
+                    if let Some(ending) = self.on_event(event) {
+                        self.blamed = number;
                         return ending;
                     }
                 }
@@ -163,36 +167,48 @@ impl Session<'_> {
     }
 
     /// When to check again if there is no event.
-    fn wake(&self) -> Instant {
-        match (self.started, self.pacing.wake()) {
-            (Some(started), Some(wake)) => self.deadline.min(started + wake),
+    fn wake(&self, now: Duration) -> Instant {
+        match (self.started, self.pause_end.or(self.pacing.wake())) {
+            (Some(started), Some(wake)) if wake > now => self.deadline.min(started + wake),
             _ => self.deadline,
         }
     }
 
-    fn send_input(&mut self) {
-        if self.started.is_none() || self.input_ended {
-            return;
+    fn send_input(&mut self, now: Duration) {
+        while self.started.is_some() && !self.input_ended && !self.pacing.is_waiting(now) {
+            let (index, pause) = (self.pacing.sent, Duration::from_millis(self.case.pause_ms));
+            if index > 0 && now < *self.pause_end.get_or_insert(now + pause) {
+                return;
+            }
+            if self.pacing.is_done(now) {
+                return self.end_input();
+            }
+            let Some(line) = self.case.input_line(index, &self.record.lines) else {
+                return;
+            };
+            self.pacing.take(now);
+            self.pause_end = None;
+            self.processes.0[self.case.receiver(&line).unwrap_or(0)].input(line);
         }
-        let now = self.elapsed();
-        while let Some(line) = self.pacing.take(now) {
-            // A program that has already exited cannot take it; its exit is reported.
-            let _ = self.supervisor.send(0, line.as_bytes());
-        }
-        if self.pacing.is_done(now) {
-            self.supervisor.close_stdin(0);
-            self.input_ended = true;
+    }
+
+    fn end_input(&mut self) {
+        // Nodes go on hearing each other.
+        if self.case.nodes.is_empty() {
+            self.processes.0[0].supervisor.close_stdin(0);
             self.record.input_ends();
-            self.check_complete();
         }
+        self.input_ended = true;
+        self.check_complete();
     }
 
     fn on_event(&mut self, kind: NodeEventKind) -> Option<Ending> {
         match kind {
             NodeEventKind::Started { .. } => {
                 let now = Instant::now();
-                self.started = Some(now);
-                self.deadline = now + Duration::from_millis(self.case.timeout_ms);
+                self.running += 1;
+                self.started = (self.running == self.processes.0.len()).then_some(now);
+                self.deadline = now + Duration::from_millis(self.case.limit_ms());
             }
             NodeEventKind::StartFailed(error) => return Some(Ending::NotStarted(error)),
             NodeEventKind::Exited(Exit { status, .. }) => return Some(Ending::Exited(status)),
@@ -213,7 +229,10 @@ impl Session<'_> {
 
     fn on_line(&mut self, line: &[u8]) {
         if let Some(line) = self.record.push(line) {
-            self.pacing.on_output(line);
+            match self.case.receiver(line) {
+                Some(node) => self.processes.0[node].forward(line),
+                None => self.pacing.on_output(line),
+            }
         }
     }
 
@@ -223,16 +242,19 @@ impl Session<'_> {
         {
             return;
         }
-        if self.case.judge(&self.record.lines).missing.is_empty() {
+        if self.case.judge(&self.record.lines).is_complete {
             self.complete = true;
             self.deadline = self.deadline.min(Instant::now() + EXIT_TIMEOUT);
         }
     }
 
-    /// Takes the events that arrived before the program was stopped.
-    fn drain(&mut self) {
-        while let Ok(event) = self.events.try_recv() {
-            self.on_event(event.kind);
+    /// Stops all processes, and takes the events that arrived before.
+    async fn shut_down(&mut self) {
+        for number in 0..self.processes.0.len() {
+            self.processes.0[number].supervisor.shutdown().await;
+            while let Ok(event) = self.processes.0[number].events.try_recv() {
+                self.on_event(event.kind);
+            }
         }
     }
 }

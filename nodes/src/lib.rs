@@ -10,13 +10,14 @@
 //!
 //! [`starters`] writes templates for new nodes, in several languages.
 //!
-//! [`NODES`] lists the reference nodes, [`BUGS`] the bugs that can be built into them.
+//! [`NODES`] lists the reference nodes, [`bugs_of`] the bugs that can be built into them.
 //!
 //! [`quorum`] is a quorum-replicated key-value store over HTTP.
 
 mod calls;
 mod context;
 mod element;
+mod exercises;
 mod flaw;
 mod instance;
 mod message;
@@ -30,9 +31,10 @@ mod storage;
 mod zoo;
 
 pub use context::Context;
+pub use exercises::exercise_program;
 pub use instance::{Instance, Outputs, Setup};
 pub use message::Message;
 pub use node::{Failure, Handled, Node};
 pub use reference::{NODES, NodeDef, UnknownNode, build};
 pub use stdio::{StdioError, run_stdio};
-pub use zoo::{BUGS, Bug};
+pub use zoo::bugs_of;

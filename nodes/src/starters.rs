@@ -29,15 +29,13 @@ struct Template {
     executable: bool,
 }
 
-/// A request that the node must handle, to be listed in a comment.
+/// What a node has to do, in lines of text.
 #[derive(Debug, Clone, Copy)]
-pub struct Rpc<'a> {
-    /// Its purpose.
-    pub doc: &'a str,
-    /// An example of the request's body.
-    pub request: &'a str,
-    /// An example of the answer's body.
-    pub reply: &'a str,
+pub struct Task<'a> {
+    /// The requests and their answers, for a comment in the program.
+    pub messages: &'a str,
+    /// All of it, for the README.
+    pub whole: &'a str,
 }
 
 macro_rules! template {
@@ -106,7 +104,7 @@ pub fn language(name: &str) -> Option<&'static Language> {
 pub fn write(
     language: &Language,
     workload: &str,
-    rpcs: &[Rpc<'_>],
+    task: Task<'_>,
     dir: &Path,
 ) -> io::Result<Vec<PathBuf>> {
     let readme = Template {
@@ -127,7 +125,7 @@ pub fn write(
         if let Some(parent) = path.parent() {
             std::fs::create_dir_all(parent)?;
         }
-        std::fs::write(path, fill(file.text, language, workload, rpcs))?;
+        std::fs::write(path, fill(file.text, language, workload, task))?;
         if file.executable {
             make_executable(path)?;
         }
@@ -136,7 +134,7 @@ pub fn write(
 }
 
 /// A template with its placeholders filled in.
-fn fill(text: &str, language: &Language, workload: &str, rpcs: &[Rpc<'_>]) -> String {
+fn fill(text: &str, language: &Language, workload: &str, task: Task<'_>) -> String {
     let source = language.files[0].path;
     let build = language.build.map_or(String::new(), |command| {
         format!("Build it after every change:\n\n    {command}\n\n")
@@ -144,7 +142,11 @@ fn fill(text: &str, language: &Language, workload: &str, rpcs: &[Rpc<'_>]) -> St
     let mut filled = String::new();
     for line in text.lines() {
         match line.split_once("{{rpcs}}") {
-            Some((prefix, _)) => push_rpcs(&mut filled, prefix, rpcs),
+            Some((prefix, _)) => {
+                for line in task.messages.lines().filter(|line| !line.is_empty()) {
+                    filled.push_str(&format!("{prefix}{line}\n"));
+                }
+            }
             None => {
                 filled.push_str(line);
                 filled.push('\n');
@@ -156,23 +158,7 @@ fn fill(text: &str, language: &Language, workload: &str, rpcs: &[Rpc<'_>]) -> St
         .replace("{{source}}", source)
         .replace("{{build}}", &build)
         .replace("{{bin}}", language.bin)
-}
-
-fn push_rpcs(filled: &mut String, prefix: &str, rpcs: &[Rpc<'_>]) {
-    for rpc in rpcs {
-        for (what, text) in [
-            ("", rpc.doc),
-            ("  request: ", rpc.request),
-            ("  reply:   ", rpc.reply),
-        ] {
-            // Joined to one line, so that all of it stays in the comment.
-            let text: Vec<&str> = text.split_whitespace().collect();
-            if text.is_empty() {
-                continue;
-            }
-            filled.push_str(&format!("{prefix}{what}{}\n", text.join(" ")));
-        }
-    }
+        .replace("{{task}}", task.whole.trim_end())
 }
 
 #[cfg(unix)]

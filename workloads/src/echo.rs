@@ -2,58 +2,11 @@
 
 use checker::run::{Anomaly, CheckResult, Findings, Operation};
 use protocol::number;
-use serde_json::Value;
 
-use crate::clients::Clients;
-use crate::monitor::Monitor;
-use crate::random::Stream;
-use crate::workload::{CheckDef, Draws, Judge, RpcDef, Workload};
+use crate::monitor::{Monitor, NewMonitor};
 
-pub(crate) static ECHO: Workload = Workload {
-    name: "echo",
-    title: "Answer with what was sent",
-    doc: "A node answers every `echo` request with an `echo_ok` that carries the same value in \
-          its field `echo`: the same string to the last character, whatever it contains. Nodes \
-          need not talk to each other.",
-    rpcs: &[RpcDef {
-        doc: "Sends a value and expects it back.",
-        request: r#"{"type":"echo","msg_id":1,"echo":"{value}"}"#,
-        reply: r#"{"type":"echo_ok","in_reply_to":1,"echo":"{value}"}"#,
-        example: r#""Please echo 35""#,
-        draws: Draws::With(text),
-    }],
-    checks: &[CheckDef {
-        name: EchoMonitor::NAME,
-        doc: "Every answer carries the value that was sent.",
-        judge: Judge::Monitor(|_| Box::<EchoMonitor>::default()),
-    }],
-    required: &["echo"],
-    clients: Clients::boxed,
-    file: None,
-};
-
-/// Strings that careless handling of text changes: one of them now and then among the plain ones.
-/// Only strings, because programs written for this exercise often declare the field as one.
-const TRICKY: &[&str] = &[
-    "",
-    " spaces before and after ",
-    "quotes \" and ' and a backslash \\",
-    "two\nlines\tand a tab",
-    "Grüße, здравствуйте, 世界, 𝄞",
-    "{\"looks\":[\"like\",\"JSON\"]}",
-    "9007199254740993",
-    "<b>&amp;</b>",
-    "null",
-];
-
-fn text(random: &mut Stream) -> Value {
-    let plain = format!("Please echo {}", random.below(128));
-    let tricky = random.pick(TRICKY).copied().unwrap_or_default();
-    match random.chance(1, 8) {
-        true => tricky.into(),
-        false => plain.into(),
-    }
-}
+/// Its monitors, by their names in workload files.
+pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[("echo", |_| Box::<EchoMonitor>::default())];
 
 /// Every answer carries the value that was sent. Any JSON value may be sent; numbers are compared
 /// by value.
@@ -106,6 +59,7 @@ mod tests {
     use crate::monitor::judge_by;
     use checker::Verdict;
     use checker::run::test_history::TestHistory;
+    use serde_json::Value;
 
     fn judge(sent: &str, answered: &str) -> CheckResult {
         let json = |text: &str| -> Value { serde_json::from_str(text).expect("json") };

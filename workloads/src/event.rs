@@ -1,11 +1,10 @@
 //! Everything that happens in a run, as one type: what the core emits and what checks, the
 //! journal, the history and the progress line consume.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use checker::run::{Invocation, Operation};
 use protocol::RawValue;
-use serde_json::Value;
 
 use crate::options::Fault;
 use crate::problem::Problem;
@@ -56,23 +55,8 @@ pub struct MessageEvent {
     pub between_nodes: bool,
     /// Its body.
     pub body: Arc<RawValue>,
-    /// The fields of the body; see [`MessageEvent::fields`].
-    pub read: ReadOnce,
     /// Why it was dropped or what happened to it on the way.
     pub why: Option<Arc<str>>,
-}
-
-/// A body that is read when the first monitor asks for it.
-#[derive(Debug, Clone, Default)]
-pub struct ReadOnce(OnceLock<Value>);
-
-impl MessageEvent {
-    /// The fields of its body; null if it is nested too deeply to be read.
-    #[must_use]
-    pub fn fields(&self) -> &Value {
-        let read = || serde_json::from_str(self.body.get()).unwrap_or_default();
-        self.read.0.get_or_init(read)
-    }
 }
 
 /// What happens to a message.

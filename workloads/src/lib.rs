@@ -1,7 +1,7 @@
 //! What clients ask of a node, how answers become operations, and which checks judge them.
 //!
 //! - [`Workload`]: a struct of data, one file each: its messages and what the system guarantees.
-//!   [`WORKLOADS`] lists them.
+//!   [`built_in_workloads`] lists them.
 //! - [`Monitor`]: judges what a history does not have, such as messages and faults.
 //! - [`RunOptions`]: everything that can be said about a run, by flags or in a suite.
 //! - [`Event`]: everything that happens in a run, for checks, journals and progress alike.
@@ -18,23 +18,21 @@
 
 pub mod anomaly;
 mod anti_entropy;
-mod broadcast;
-mod clients;
 mod echo;
 pub mod event;
-mod g_counter;
-mod g_set;
-mod lin_kv;
+mod generator;
 mod lww_kv;
 mod monitor;
+mod operations;
 pub mod options;
-mod pn_counter;
+mod pattern;
 pub mod problem;
 pub mod quorum_kv;
 pub mod random;
 mod recorder;
 mod registry;
 mod rounds;
+mod rules;
 pub mod run_checks;
 pub mod scenario;
 pub mod suite;
@@ -48,10 +46,12 @@ mod workload;
 pub mod workload_file;
 
 pub use event::Event;
+pub use generator::{Answer, ClientView, Generator, Op, Setup};
 pub use monitor::Monitor;
+pub use operations::{Required, Rpc};
 pub use options::RunOptions;
 pub use recorder::OpRecorder;
-pub use registry::{EXERCISES, WORKLOADS, add_workload, workload_by_name, workload_names};
-pub use workload::{
-    Answer, CheckDef, ClientView, Draws, Generator, Judge, Op, RpcDef, Setup, Workload,
+pub use registry::{
+    built_in_workloads, load_workload, workload_by_name, workload_names, workload_of,
 };
+pub use workload::{Bug, CheckDef, Workload};

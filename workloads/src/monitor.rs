@@ -2,14 +2,18 @@
 
 use checker::run::{CheckResult, Invocation, Operation};
 
-use crate::Event;
+use crate::event::Event;
+use crate::generator::Setup;
+
+/// Makes the monitor of a run.
+pub(crate) type NewMonitor = fn(&Setup<'_>) -> Box<dyn Monitor>;
 
 /// A fold over the events of a run, for what its history does not have: messages, faults, crashes,
 /// limits. What clients may rely on is a [`Guarantee`](checker::Guarantee) and needs no monitor.
 ///
 /// Every invocation is followed by exactly one completion: operations that are pending when the run
-/// ends are completed as `info`.
-pub trait Monitor: Send {
+/// ends are completed as `info`. One fold may decide several checks; its result `R` is then a list.
+pub trait Monitor<R = CheckResult>: Send {
     /// The name in verdicts: `convergence`, ...
     fn name(&self) -> &'static str;
 
@@ -47,7 +51,7 @@ pub trait Monitor: Send {
     }
 
     /// The run is over.
-    fn finish(&mut self) -> CheckResult;
+    fn finish(&mut self) -> R;
 }
 
 /// The result of a monitor for a history written by hand.

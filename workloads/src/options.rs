@@ -19,6 +19,9 @@ pub use range::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, MOST_SEED
 pub struct RunOptions {
     /// Which workload: one of `splitbrain list workloads`.
     pub workload: String,
+    /// The file of a workload that is not built in. A run directory has it beside the plan.
+    #[serde(skip)]
+    pub workload_text: Option<std::sync::Arc<str>>,
     /// How many nodes; they are called n0, n1, ...
     pub node_count: usize,
     /// How many clients: a number, or `2n` for two per node.
@@ -73,6 +76,7 @@ impl Default for RunOptions {
     fn default() -> Self {
         Self {
             workload: String::new(),
+            workload_text: None,
             node_count: 5,
             concurrency: Concurrency::PerNode(1),
             rate: 5.0,

@@ -3,7 +3,7 @@
 use checker::EventKind;
 use checker::run::{Completion, Invocation, Operation};
 
-use crate::workload::Answer;
+use crate::generator::Answer;
 
 /// Gives operations their places in a history.
 ///

@@ -1,85 +1,102 @@
-//! The workloads that there are.
+//! The workloads that ship with Splitbrain, and those of files that were read.
 
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Mutex, PoisonError};
 
-use crate::options::unknown;
+use crate::options::{RunOptions, unknown};
+use crate::toml_file::FileErrors;
 use crate::workload::Workload;
 use crate::workload_file;
 
-/// All workloads, in the order in which they are listed.
-pub const WORKLOADS: &[&Workload] = &[
-    &crate::echo::ECHO,
-    &crate::unique_ids::UNIQUE_IDS,
-    &crate::broadcast::BROADCAST,
-    &crate::g_set::G_SET,
-    &crate::g_counter::G_COUNTER,
-    &crate::pn_counter::PN_COUNTER,
-    &crate::lin_kv::LIN_KV,
-    &crate::lww_kv::LWW_KV,
-    &crate::vector_kv::VECTOR_KV,
-    &crate::anti_entropy::ANTI_ENTROPY,
-];
-
-macro_rules! exercises {
+macro_rules! files {
     ($($name:literal,)+) => {
-        /// Exercises that are workload files: their names and texts, in the order in which they are
-        /// listed.
-        pub const EXERCISES: &[(&str, &str)] = &[$((
-            $name,
-            include_str!(concat!("../exercises/", $name, ".toml")),
-        ),)+];
+        /// Names and texts, in the order in which they are listed.
+        const FILES: &[(&str, &str)] = &[$(
+            ($name, include_str!(concat!("../files/", $name, ".toml"))),
+        )+];
     };
 }
 
-exercises! {
+files! {
+    "echo",
+    "unique-ids",
+    "broadcast",
+    "g-set",
+    "g-counter",
+    "pn-counter",
+    "lin-kv",
+    "lww-kv",
+    "vector-kv",
+    "anti-entropy",
     "lamport-clock",
     "heartbeats",
     "leader-election",
     "lock",
+    "lease",
     "two-phase-commit",
     "saga",
     "replicated-log",
+    "or-set",
+    "ack-queue",
     "hash-ring",
     "rate-limiter",
 }
 
-/// Workloads that were read from files, by the names of these.
-static LOADED: RwLock<Vec<(String, &'static Workload)>> = RwLock::new(Vec::new());
+/// The names of all workloads that ship with Splitbrain.
+pub fn workload_names() -> impl Iterator<Item = &'static str> + Clone {
+    FILES.iter().map(|(name, _)| *name)
+}
+
+/// All workloads that ship with Splitbrain.
+pub fn built_in_workloads() -> impl Iterator<Item = &'static Workload> {
+    // A test keeps their files free of mistakes.
+    workload_names().filter_map(|name| workload_by_name(name).ok())
+}
 
 /// The workload of this name.
 ///
 /// # Errors
 /// A sentence that names the nearest workloads.
 pub fn workload_by_name(name: &str) -> Result<&'static Workload, String> {
-    let mut workloads = WORKLOADS.iter().copied();
-    if let Some(found) = workloads.find(|w| w.name == name).or_else(|| loaded(name)) {
-        return Ok(found);
+    match FILES.iter().find(|(other, _)| *other == name) {
+        Some((_, text)) => load_workload(name, text).map_err(|errors| errors.to_string()),
+        None => Err(unknown("workload", name, workload_names())),
     }
-    let Some((_, text)) = EXERCISES.iter().find(|(other, _)| *other == name) else {
-        return Err(unknown("workload", name, workload_names()));
-    };
-    let workload = workload_file::load(name, text).map_err(|errors| errors.to_string())?;
-    add_workload(name, workload);
+}
+
+/// The workload of a run.
+///
+/// # Errors
+/// That there is none of its name, or what is wrong with its file.
+pub fn workload_of(options: &RunOptions) -> Result<&'static Workload, String> {
+    match &options.workload_text {
+        Some(text) => load_workload(&options.workload, text).map_err(|errors| errors.to_string()),
+        None => workload_by_name(&options.workload),
+    }
+}
+
+/// The workload in a file with this path and text. It is read once, and lives as long as the
+/// process.
+///
+/// # Errors
+/// Everything that is wrong with the file, in the order of its lines.
+pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileErrors> {
+    static READ: Mutex<Vec<&'static Workload>> = Mutex::new(Vec::new());
+    let read = || READ.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = read()
+        .iter()
+        .find(|w| w.options.workload == path && w.text == text)
+    {
+        return Ok(known);
+    }
+    let name = path
+        .rsplit('/')
+        .next()
+        .unwrap_or(path)
+        .trim_end_matches(".toml");
+    let mut workload = workload_file::read(name, text, &workload_by_name)?;
+    workload.options.workload = path.to_owned();
+    workload.options.workload_text = (!FILES.contains(&(path, text))).then(|| text.into());
+    let workload = &*Box::leak(Box::new(workload));
+    read().push(workload);
     Ok(workload)
-}
-
-fn loaded(name: &str) -> Option<&'static Workload> {
-    let loaded = LOADED.read().unwrap_or_else(PoisonError::into_inner);
-    let mut loaded = loaded.iter();
-    loaded
-        .find(|(file, _)| file == name)
-        .map(|(_, workload)| *workload)
-}
-
-/// The names of all workloads that ship with Splitbrain.
-pub fn workload_names() -> impl Iterator<Item = &'static str> {
-    let exercises = EXERCISES.iter().map(|(name, _)| *name);
-    WORKLOADS.iter().map(|w| w.name).chain(exercises)
-}
-
-/// Makes a workload known that was read from a file. A later one of the same name replaces it.
-pub fn add_workload(file: &str, workload: &'static Workload) {
-    let mut loaded = LOADED.write().unwrap_or_else(PoisonError::into_inner);
-    loaded.retain(|(other, _)| other != file);
-    loaded.push((file.to_owned(), workload));
 }

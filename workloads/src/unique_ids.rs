@@ -7,33 +7,11 @@ use checker::canonical;
 use checker::run::{Anomaly, CheckResult, Findings, Operation};
 use rustc_hash::FxHashMap;
 
-use crate::clients::Clients;
-use crate::monitor::Monitor;
-use crate::workload::{CheckDef, Draws, Judge, RpcDef, Workload};
+use crate::monitor::{Monitor, NewMonitor};
 
-pub(crate) static UNIQUE_IDS: Workload = Workload {
-    name: "unique-ids",
-    title: "Give out ids that never repeat",
-    doc: "A node answers every `generate` with a `generate_ok` whose `id` was never given out \
-          before, by any node, before or after a restart. An id may be any JSON value; `7` and \
-          `7.0` are the same one. A node must be able to answer without asking the others, \
-          because they may be out of reach.",
-    rpcs: &[RpcDef {
-        doc: "Asks for a new id.",
-        request: r#"{"type":"generate","msg_id":1}"#,
-        reply: r#"{"type":"generate_ok","in_reply_to":1,"id":"{value}"}"#,
-        example: r#""n1-17""#,
-        draws: Draws::Nothing,
-    }],
-    checks: &[CheckDef {
-        name: UniqueMonitor::NAME,
-        doc: "No id is given out twice.",
-        judge: Judge::Monitor(|_| Box::<UniqueMonitor>::default()),
-    }],
-    required: &["generate"],
-    clients: Clients::boxed,
-    file: None,
-};
+/// Its monitors, by their names in workload files.
+pub(crate) const MONITORS: &[(&str, NewMonitor)] =
+    &[("unique-ids", |_| Box::<UniqueMonitor>::default())];
 
 /// No two acknowledged operations return the same value. Numbers are compared by value.
 #[derive(Debug, Default)]

@@ -89,6 +89,30 @@ impl Values {
     }
 }
 
+/// Strings that careless handling of text changes: one of them now and then among the plain ones.
+/// Only strings, because programs written for this exercise often declare the field as one.
+const TRICKY: &[&str] = &[
+    "",
+    " spaces before and after ",
+    "quotes \" and ' and a backslash \\",
+    "two\nlines\tand a tab",
+    "Grüße, здравствуйте, 世界, 𝄞",
+    "{\"looks\":[\"like\",\"JSON\"]}",
+    "9007199254740993",
+    "<b>&amp;</b>",
+    "null",
+];
+
+/// A text that may come again.
+pub(crate) fn phrase(random: &mut Stream) -> String {
+    let plain = format!("Please echo {}", random.below(128));
+    let tricky = random.pick(TRICKY).copied().unwrap_or_default();
+    match random.chance(1, 8) {
+        true => tricky.into(),
+        false => plain,
+    }
+}
+
 /// The i-th key.
 pub(crate) fn key(i: usize) -> String {
     match i {

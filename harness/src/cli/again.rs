@@ -31,9 +31,7 @@ impl<'a> Again<'a> {
         budget: Budget,
         output: &'a Output,
     ) -> Result<Self, Failure> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()?;
+        let runtime = crate::cli::runtime()?;
         let interrupts = runtime.block_on(async { Interrupts::listen(budget) })?;
         Ok(Self {
             program,

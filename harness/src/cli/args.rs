@@ -45,6 +45,8 @@ pub(crate) enum Command {
     Test(Box<TestArgs>),
     /// Run a whole suite against one program and print the table with points.
     Grade(GradeArgs),
+    /// Try a suite on a right program and on broken ones, and say which items catch nothing.
+    CheckSuite(super::check_suite::CheckSuiteArgs),
     /// Run a cluster of programs that talk over TCP, disturb their links, and judge what they did.
     Cluster(ClusterArgs),
     /// Judge a recorded history.
@@ -59,10 +61,13 @@ pub(crate) enum Command {
         #[arg(value_enum)]
         what: ListWhat,
     },
-    /// Say what an anomaly means, with a small example.
+    /// Say what an anomaly means, with a small example, or what a workload demands.
     Explain {
-        /// The anomaly's name, as it stands in a verdict.
-        anomaly: String,
+        /// The anomaly's name, as it stands in a verdict; or a workload.
+        name: String,
+        /// Print the file of a workload, to copy and change it.
+        #[arg(long)]
+        file: bool,
     },
     /// Be a reference node, on stdin and stdout or over HTTP, or one that is broken on purpose.
     Node {
@@ -179,9 +184,9 @@ pub(crate) struct GradeArgs {
     #[arg(long)]
     pub(super) full: bool,
 
-    /// The directory with the programs of a cluster, for suites of clusters. It is copied; nothing
-    /// is written in it. With --bin, that program runs in the place of all that are not in the
-    /// foreground.
+    /// The directory with the programs that items name, or with those of a cluster. Nothing is
+    /// written in it. With --bin, that program runs in the place of all of a cluster that are not
+    /// in the foreground.
     #[arg(long, value_name = "DIR")]
     pub(super) dir: Option<PathBuf>,
 

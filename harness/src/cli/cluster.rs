@@ -6,25 +6,21 @@ use results::{Exit, VerdictDocument, render};
 use workloads::options::unknown;
 use workloads::scenario::{BUILT_IN, Scenario, built_in};
 use workloads::toml_file::FileErrors;
+use workloads::workload_file::is_workload;
 
-use super::Failure;
 use super::args::{ClusterArgs, Format};
 use super::interrupt::Interrupts;
 use super::output::{Output, write_file};
 use super::progress::Progress;
 use super::test::{RUNS, draw_seed};
+use super::{Failure, workload};
 use crate::cluster::{ClusterError, ClusterRequest, points_of, run_cluster};
 use crate::run::{Place, program_words};
 use crate::supervisor::Program;
 
 pub(super) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, Failure> {
-    let mut scenario = load(&args.scenario, "", Path::new(""))?;
-    let program = args.bin.clone().map(|bin| Program {
-        bin,
-        args: args.args.clone(),
-        env: Vec::new(),
-        dir: None,
-    });
+    let mut scenario = load(&args.scenario, "")?;
+    let program = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
     if let Some(program) = &program {
         run_instead(&mut scenario, program)?;
     }
@@ -45,9 +41,7 @@ pub(super) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, Failure> 
             None => Place::Below(PathBuf::from(RUNS)),
         },
     };
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = crate::cli::runtime()?;
     runtime.block_on(async {
         let mut interrupts = Interrupts::listen(args.limits.budget())?;
         let progress = Progress::new(output, &scenario.name);
@@ -95,10 +89,10 @@ fn show(verdict: &VerdictDocument, args: &ClusterArgs, output: &Output) -> Resul
     Ok(())
 }
 
-/// A built-in scenario by its name, or a scenario file by its path, which begins at `base`; with
-/// more at its end.
-pub(super) fn load(name: &str, more: &str, base: &Path) -> Result<Scenario, Failure> {
-    let path = base.join(name);
+/// A built-in scenario by its name, or a scenario file by its path, with more at its end. A
+/// workload file stands for three replicas that are tested by it.
+pub(super) fn load(name: &str, more: &str) -> Result<Scenario, Failure> {
+    let path = Path::new(name);
     let is_path = path.extension().is_some_and(|e| e == "toml") || name.contains('/');
     let text = match built_in(name).filter(|_| !is_path) {
         Some(scenario) => scenario.text.to_owned(),
@@ -109,11 +103,20 @@ pub(super) fn load(name: &str, more: &str, base: &Path) -> Result<Scenario, Fail
                 "{text} A scenario file is named by its path: ./{name}.toml"
             )));
         }
-        None => std::fs::read_to_string(&path)
+        None => std::fs::read_to_string(path)
             .map_err(|e| Failure::new(Exit::NoInput, format!("{}: {e}", path.display())))?,
     };
-    let whole = format!("{text}\n{more}");
-    Scenario::parse(&whole).map_err(|errors| broken(name, &errors))
+    let text = match (built_in("quorum-kv-http"), path.file_name()) {
+        (Some(replicas), Some(file)) if is_workload(&text) => {
+            workload::find(Path::new(""), name)?;
+            let file = serde_json::to_string(&file.to_string_lossy())?;
+            replicas.text.replace("\"quorum-kv\"", &file)
+        }
+        _ => text,
+    };
+    let base = path.parent().unwrap_or(Path::new(""));
+    let find = |name: &str| workload::find(base, name).map_err(|failure| failure.message);
+    Scenario::parse_with(&format!("{text}\n{more}"), &find).map_err(|errors| broken(name, &errors))
 }
 
 fn broken(name: &str, errors: &FileErrors) -> Failure {

@@ -1,14 +1,24 @@
-//! `splitbrain explain`: what an anomaly or a problem means.
+//! `splitbrain explain`: what an anomaly or a problem means, or what a workload demands.
+
+use std::path::Path;
 
 use results::Exit;
 use workloads::anomaly;
 use workloads::options::unknown;
 use workloads::problem::Problem;
 
-use super::Failure;
 use super::output::{Output, Row};
+use super::{Failure, workload};
 
-pub(super) fn run(name: &str, output: &Output) -> Result<Exit, Failure> {
+pub(super) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, Failure> {
+    if as_file || name.ends_with(".toml") || workloads::workload_names().any(|other| other == name)
+    {
+        let workload = workload::find(Path::new(""), name)?;
+        return match as_file {
+            true => output.print(workload.text).map(|()| Exit::Valid),
+            false => workload::show(workload, output),
+        };
+    }
     if let Some(anomaly) = anomaly::all().find(|a| a.name == name) {
         let example = anomaly.example.trim_end();
         output.print(&format!(

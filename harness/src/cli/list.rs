@@ -5,7 +5,7 @@ use std::path::Path;
 use nodes::quorum;
 use results::Exit;
 use workloads::options::Fault;
-use workloads::{scenario, workload_by_name, workload_names};
+use workloads::{built_in_workloads, scenario};
 
 use super::Failure;
 use super::args::ListWhat;
@@ -14,7 +14,7 @@ use super::test::RUNS;
 
 pub(super) fn run(what: ListWhat, output: &Output) -> Result<Exit, Failure> {
     let (head, rows) = match what {
-        ListWhat::Workloads => (["workload", "what it tests"], workloads()?),
+        ListWhat::Workloads => (["workload", "what it tests"], workloads()),
         ListWhat::Faults => (["fault", "what it does"], faults()),
         ListWhat::Suites => (["suite", "what it grades"], suites()?),
         ListWhat::Scenarios => (["scenario", "what it demands"], scenarios()?),
@@ -36,12 +36,8 @@ fn row(name: impl Into<String>, text: impl Into<String>) -> Row {
     (name.into(), text.into())
 }
 
-fn workloads() -> Result<Vec<Row>, Failure> {
-    let all = workload_names().map(workload_by_name);
-    let rows: Result<Vec<Row>, String> = all
-        .map(|found| found.map(|w| row(w.name, w.title)))
-        .collect();
-    rows.map_err(|error| Failure::new(Exit::Internal, error))
+fn workloads() -> Vec<Row> {
+    built_in_workloads().map(|w| row(w.name, w.title)).collect()
 }
 
 fn faults() -> Vec<Row> {
@@ -59,22 +55,30 @@ fn scenarios() -> Result<Vec<Row>, Failure> {
 
 fn suites() -> Result<Vec<Row>, Failure> {
     let title = |name| {
-        let suite = super::grade::load(name)?;
+        let suite = super::suite::load(name)?;
         let title = format!("{} ({} points)", suite.title, suite.max_points());
         Ok(row(name, title))
     };
-    super::grade::suite_names().map(title).collect()
+    super::suite::names().map(title).collect()
 }
 
 fn nodes() -> Vec<Row> {
     let stdio = nodes::NODES.iter().map(|n| row(n.name, n.title));
+    let in_python = built_in_workloads().filter(|w| nodes::exercise_program(w.name).is_some());
     stdio
+        .chain(in_python.map(|w| row(w.name, format!("{} (needs python3)", w.title))))
+        .chain([row(
+            super::node::YES_MAN,
+            "Acknowledges every request and does nothing",
+        )])
         .chain(quorum::PROGRAMS.map(|(name, title)| row(name, title)))
         .collect()
 }
 
 fn bugs() -> Vec<Row> {
-    let stdio = nodes::BUGS.iter().map(|b| (b.node, b.name, b.what));
+    let stdio = built_in_workloads()
+        .flat_map(|w| &w.bugs)
+        .map(|b| (b.node, b.name, b.doc.as_str()));
     let quorum = quorum::QUORUM_BUGS
         .iter()
         .map(|b| (quorum::QUORUM_KV, b.name, b.what));

@@ -5,6 +5,7 @@
 mod again;
 mod args;
 mod check;
+mod check_suite;
 mod cluster;
 mod doctor;
 mod explain;
@@ -23,6 +24,7 @@ mod replay;
 mod run_flags;
 mod schema;
 mod shrink;
+mod suite;
 mod test;
 mod workload;
 
@@ -49,6 +51,11 @@ impl Failure {
         }
     }
 
+    /// With a further line.
+    fn and(self, line: &str) -> Self {
+        Self::new(self.exit, format!("{}\n{line}", self.message))
+    }
+
     fn usage(message: impl Into<String>) -> Self {
         Self::new(Exit::Usage, message)
     }
@@ -73,6 +80,13 @@ impl From<std::io::Error> for Failure {
     }
 }
 
+/// The runtime of a command that starts processes.
+fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+}
+
 /// Runs the program with the arguments of this process.
 #[must_use]
 pub fn main() -> ExitCode {
@@ -94,12 +108,13 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
     match &cli.command {
         Command::Test(args) => test::run(args, &output),
         Command::Grade(args) => grade::run(args, &output),
+        Command::CheckSuite(args) => check_suite::run(args, &output),
         Command::Cluster(args) => cluster::run(args, &output),
         Command::Check(args) => check::run(args, &output),
         Command::Replay(args) => replay::run(args, &output),
         Command::Shrink(args) => shrink::run(args, &output),
         Command::List { what } => list::run(*what, &output),
-        Command::Explain { anomaly } => explain::run(anomaly, &output),
+        Command::Explain { name, file } => explain::run(name, *file, &output),
         Command::Node { name, bug } => node::run(name, bug.as_deref()),
         Command::New {
             language,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nodes::starters::{self, LANGUAGES, Rpc};
+use nodes::starters::{self, LANGUAGES, Task};
 use results::Exit;
 use workloads::options::unknown;
 
@@ -24,32 +24,31 @@ pub(super) fn run(
         .ok_or_else(|| Failure::usage(unknown("language", language, names)))?;
     let named = workload;
     let workload = workload::find(Path::new(""), named)?;
-    let examples = workload.rpcs.iter();
-    let examples = examples.map(|rpc| (rpc.doc, rpc.example_request(), rpc.example_reply()));
-    let examples: Vec<(&str, String, String)> = examples.collect();
-    let rpcs = examples.iter().map(|(doc, request, reply)| Rpc {
-        doc,
-        request,
-        reply,
-    });
-    let rpcs: Vec<Rpc<'_>> = rpcs.collect();
+    let (messages, whole) = (
+        workload::messages(workload, output),
+        workload::task(workload, output),
+    );
+    let task = Task {
+        messages: &messages,
+        whole: &whole,
+    };
     let dir = dir.unwrap_or(Path::new(workload.name));
     // The file goes with the program that is written for it.
     let file = Path::new(named)
         .file_name()
         .filter(|_| named.ends_with(".toml"));
     let called = file.map_or_else(|| named.to_owned(), |file| format!("./{}", file.display()));
-    let mut files = starters::write(language, &called, &rpcs, dir).map_err(|e| match e.kind() {
+    let mut files = starters::write(language, &called, task, dir).map_err(|e| match e.kind() {
         std::io::ErrorKind::AlreadyExists => Failure::new(
             Exit::CannotCreate,
             format!("{e}; nothing was written. Choose another directory."),
         ),
         _ => Failure::new(Exit::CannotCreate, format!("{}: {e}", dir.display())),
     })?;
-    if let (Some(file), Some(definition)) = (file, workload.file) {
+    if let Some(file) = file {
         let copy = dir.join(file);
         if !copy.exists() {
-            std::fs::write(&copy, &definition.text)?;
+            std::fs::write(&copy, workload.text)?;
             files.push(copy);
         }
     }
@@ -66,8 +65,8 @@ pub(super) fn run(
     output.say(&format!(
         "  splitbrain test -w {called} --bin {}{}",
         language.bin,
-        // A file says itself how long its runs are.
-        if workload.file.is_some() {
+        // The minute of Maelstrom is long for a first try.
+        if workload.options.time_limit < 60.0 {
             ""
         } else {
             " --time-limit 5 --rate 100"

@@ -96,7 +96,7 @@ impl Output {
         render::list(head, rows, self.style())
     }
 
-    fn style(&self) -> Style {
+    pub(super) fn style(&self) -> Style {
         Style {
             colour: self.color,
             width: self.width,

@@ -132,6 +132,7 @@ impl RunFlags {
         let default = default.cloned().unwrap_or_default();
         RunOptions {
             workload: self.workload.clone(),
+            workload_text: default.workload_text,
             node_count: self.node_count.unwrap_or(default.node_count),
             concurrency: self.concurrency.unwrap_or(default.concurrency),
             rate: self.rate.unwrap_or(default.rate),

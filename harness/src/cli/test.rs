@@ -24,11 +24,22 @@ pub(super) const RUNS: &str = "runs";
 
 pub(super) fn run(args: &TestArgs, output: &Output) -> Result<Exit, Failure> {
     let workload = workload::find(Path::new(""), args.run.workload())?;
-    if workload.file.is_some() && args.program.bin.is_none() {
-        return workload::show(args.run.workload(), workload, output);
+    let name = args.run.workload();
+    let Some(program) = program(&args.program)? else {
+        return match workload.options.workload_text {
+            Some(_) => workload::show(workload, output),
+            None => {
+                Err(no_program().and(&format!("`splitbrain explain {name}` shows its messages")))
+            }
+        };
+    };
+    if workload.is_http() {
+        let error = format!(
+            "programs that speak HTTP run as a cluster: splitbrain cluster {name} --bin PATH"
+        );
+        return Err(Failure::usage(error));
     }
-    let options = args.run.options(workload.file.map(|file| &file.options));
-    let program = program(&args.program)?;
+    let options = args.run.options(Some(&workload.options));
     for flag in args.unused.given() {
         output.say(&format!("{flag} has no effect on this workload"));
     }
@@ -36,9 +47,7 @@ pub(super) fn run(args: &TestArgs, output: &Output) -> Result<Exit, Failure> {
     // A single run takes its directory itself.
     let several = args.program.out.as_deref().filter(|_| args.test_count > 1);
     let _hold = several.map(Hold::take).transpose()?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = crate::cli::runtime()?;
     runtime.block_on(async {
         let mut interrupts = Interrupts::listen(args.program.limits.budget())?;
         let mut exit = Exit::Valid;
@@ -132,23 +141,19 @@ fn show(verdict: &VerdictDocument, args: &TestArgs, output: &Output) -> Result<(
 }
 
 /// The program, with flags refused that this version cannot honour.
-pub(super) fn program(args: &ProgramArgs) -> Result<Program, Failure> {
+pub(super) fn program(args: &ProgramArgs) -> Result<Option<Program>, Failure> {
     if args.sandbox == Sandbox::On {
         return Err(Failure::usage(
             "--sandbox on is not part of this version; nodes run with your own rights",
         ));
     }
-    let Some(bin) = args.bin.clone() else {
-        return Err(Failure::usage(
-            "--bin PATH is missing: the program that every node runs, such as --bin ./node.py",
-        ));
-    };
-    Ok(Program {
-        bin,
-        args: args.args.clone(),
-        env: Vec::new(),
-        dir: None,
-    })
+    Ok(args.bin.as_ref().map(|bin| Program::new(bin, &args.args)))
+}
+
+pub(super) fn no_program() -> Failure {
+    Failure::usage(
+        "--bin PATH is missing: the program that every node runs, such as --bin ./node.py",
+    )
 }
 
 fn place(args: &ProgramArgs, number: u32, count: u32) -> Place {

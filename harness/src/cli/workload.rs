@@ -3,11 +3,10 @@
 use std::path::Path;
 
 use results::Exit;
-use workloads::{Workload, workload_by_name};
+use workloads::{Workload, load_workload, workload_by_name};
 
 use super::Failure;
 use super::output::Output;
-use crate::run::load_workload;
 
 /// The workload of this name, or in this file, whose path begins at `base`.
 pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, Failure> {
@@ -20,27 +19,58 @@ pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, Failure
     load_workload(name, &text).map_err(broken)
 }
 
-/// Shows the messages of a workload file by example, and what is judged.
-pub(super) fn show(name: &str, workload: &Workload, output: &Output) -> Result<Exit, Failure> {
-    let mut text = format!("{}\n", workload.title);
+/// Every request and its answers, by example.
+pub(super) fn messages(workload: &Workload, output: &Output) -> String {
+    let mut text = String::new();
+    for rpc in workload.rpcs() {
+        if !rpc.doc.is_empty() {
+            text += &output.paragraph(&rpc.doc);
+        }
+        text += &format!("  request  {}\n", rpc.request);
+        for (meaning, reply) in &rpc.replies {
+            text += &format!("  {meaning:7}  {reply}\n");
+        }
+        text.push('\n');
+    }
+    text
+}
+
+/// The whole task: what it is, its messages, and what is judged.
+pub(super) fn task(workload: &Workload, output: &Output) -> String {
+    let mut text = format!("{}\n\n", workload.title);
     if !workload.doc.is_empty() {
-        text += &format!("\n{}", output.paragraph(workload.doc));
+        text += &format!("{}\n", output.paragraph(workload.doc));
     }
-    text += "\nClients ask, and are answered, for example:\n\n";
-    for rpc in workload.rpcs {
-        text += &format!("  {}\n  {}\n\n", rpc.example_request(), rpc.example_reply());
+    text += &messages(workload, output);
+    if workload.rpcs().iter().any(|rpc| rpc.replies.len() > 1) {
+        text += "Where an answer fits several of these, the one that demands most counts.\n\n";
     }
-    text += "Judged is, beside the rules that all programs have to keep:\n\n";
-    let width = workload
-        .checks
-        .iter()
-        .map(|check| check.name.len())
-        .max()
-        .unwrap_or(0);
-    for check in workload.checks {
-        text += &format!("  {:width$}  {}\n", check.name, check.doc);
+    text += "Every program must keep the protocol, not crash, and go on answering.\n";
+    for check in &workload.checks {
+        text += &format!(
+            "\n{}",
+            output.paragraph(&format!("{}: {}", check.name, check.doc))
+        );
+        text.extend(
+            check
+                .messages()
+                .iter()
+                .map(|message| format!("  {message}\n")),
+        );
     }
-    text += &format!("\nTry a program:\n\n  splitbrain test -w {name} --bin PROGRAM\n");
-    output.print(&text)?;
+    text
+}
+
+/// Prints the task, and the command that tries a program.
+pub(super) fn show(workload: &Workload, output: &Output) -> Result<Exit, Failure> {
+    let command = if workload.is_http() {
+        "cluster"
+    } else {
+        "test -w"
+    };
+    let (task, name) = (task(workload, output), &workload.options.workload);
+    output.print(&format!(
+        "{task}\nTry a program:\n\n  splitbrain {command} {name} --bin PROGRAM\n"
+    ))?;
     Ok(Exit::Valid)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker::run::{Invocation, OpError};
-use protocol::{Body, Reply, Request};
+use protocol::{Reply, Request};
 use serde_json::Value;
 use workloads::event::MessageStep;
 use workloads::problem::Problem;
@@ -23,6 +23,8 @@ pub(super) struct Client {
     node: usize,
     next_msg_id: u64,
     waiting: Option<Waiting>,
+    /// The release of the lease that it holds; it does nothing else meanwhile.
+    expiry: Option<Op>,
     /// Requests that were given up and may still be answered.
     given_up: BTreeSet<u64>,
     next_turn_ns: TimeNs,
@@ -43,6 +45,10 @@ struct Waiting {
 }
 
 impl Client {
+    fn is_idle(&self) -> bool {
+        self.waiting.is_none() && self.expiry.is_none()
+    }
+
     /// Whether a request of it to this node is open.
     pub(super) fn waits_for(&self, node: usize) -> bool {
         self.node == node && self.waiting.is_some()
@@ -64,6 +70,7 @@ pub(super) fn all(plan: &Plan, generator: &dyn Generator) -> Vec<Client> {
         node: slot % plan.node_ids.len(),
         next_msg_id: 1,
         waiting: None,
+        expiry: None,
         given_up: BTreeSet::new(),
         next_turn_ns: 0,
         timeout_armed: false,
@@ -95,7 +102,7 @@ impl Core<'_> {
 
     /// A client's turn in the main phase.
     pub(super) fn client_turn(&mut self, slot: usize) {
-        if !matches!(self.phase, Phase::Main { .. }) || self.clients[slot].waiting.is_some() {
+        if !matches!(self.phase, Phase::Main { .. }) || !self.clients[slot].is_idle() {
             return;
         }
         let process = self.client_view(slot);
@@ -138,18 +145,21 @@ impl Core<'_> {
 
     fn next_turn(&mut self, slot: usize) {
         let is_gone = self.nodes[self.clients[slot].node].is_gone();
-        if matches!(self.phase, Phase::Main { .. }) && !is_gone {
+        if matches!(self.phase, Phase::Main { .. })
+            && !is_gone
+            && self.clients[slot].expiry.is_none()
+        {
             let at_ns = self.clients[slot].next_turn_ns.max(self.now_ns);
             self.timers.at(at_ns, Timer::Client(slot));
         }
     }
 
-    /// A client begins an operation.
-    pub(super) fn invoke(&mut self, slot: usize, op: Op, is_final: bool) {
+    /// Gives an operation its place in the history.
+    fn invocation(&mut self, slot: usize, op: &Op, is_final: bool) -> Invocation {
         self.recorder.ops += 1;
         let (index, process) = self.recorder.history.invoke(slot);
         let node = self.clients[slot].node;
-        let mut invocation = Invocation {
+        Invocation {
             index,
             time_ns: self.now_ns,
             process,
@@ -159,7 +169,13 @@ impl Core<'_> {
             node: self.nodes[node].id.to_string(),
             message: None,
             is_final,
-        };
+        }
+    }
+
+    /// A client begins an operation.
+    pub(super) fn invoke(&mut self, slot: usize, op: Op, is_final: bool) {
+        let mut invocation = self.invocation(slot, &op, is_final);
+        let node = self.clients[slot].node;
         if let Some(why) = self.nodes[node].unreachable_because() {
             self.emit(Event::Invoke(Box::new(invocation.clone())));
             self.refuse(slot, &op, invocation, why);
@@ -275,18 +291,16 @@ impl Core<'_> {
 
     fn answered(&mut self, slot: usize, from: usize, message: &Message, waiting: Waiting) {
         let process = self.client_view(slot);
-        let body = serde_json::from_str(message.body.get());
-        if let Ok(body) = &body {
-            let reply = Reply::new(Body::clone(body));
-            if let Some(request) = self.generator.ask_again(process, &reply) {
-                self.wait_longer(slot, waiting, request, message.id);
-                return;
-            }
+        let reply = serde_json::from_str(message.body.get()).map(Reply::new);
+        if let Ok(reply) = &reply
+            && let Some(request) = self.generator.ask_again(process, reply)
+        {
+            self.wait_longer(slot, waiting, request, message.id);
+            return;
         }
         let Waiting { op, invocation, .. } = waiting;
-        let answer = match body {
-            Ok(body) => {
-                let reply = Reply::new(body);
+        let answer = match reply {
+            Ok(reply) => {
                 let answer = self.generator.answer(process, &op, &reply);
                 let about = (message, &op, invocation.index);
                 self.note_spellings(from, about, reply.spellings());
@@ -300,8 +314,39 @@ impl Core<'_> {
             let error = Answer::malformed(expected);
             self.generator.failed(process, &op, &error);
         }
+        let answer = self
+            .hold_lease(slot, invocation.time_ns)
+            .map_or_else(Answer::Fail, |()| answer);
         self.complete(slot, invocation, answer, Some(message.id));
         self.next_turn(slot);
+    }
+
+    /// A lease counts from its request, so one that is granted too late was never held.
+    fn hold_lease(&mut self, slot: usize, asked_ns: TimeNs) -> Result<(), OpError> {
+        let Some((release, lease_ns)) = self.generator.expiry(self.client_view(slot)) else {
+            return Ok(());
+        };
+        if asked_ns + lease_ns <= self.now_ns {
+            let text = "the lease was over when its answer came".to_owned();
+            return Err(OpError {
+                code: None,
+                name: "expired".to_owned(),
+                text,
+            });
+        }
+        self.clients[slot].expiry = Some(release);
+        self.timers.at(asked_ns + lease_ns, Timer::Expiry(slot));
+        Ok(())
+    }
+
+    /// Records a release for which no message is sent.
+    pub(super) fn lease_expires(&mut self, slot: usize) {
+        if let Some(release) = self.clients[slot].expiry.take() {
+            let invocation = self.invocation(slot, &release, false);
+            self.emit(Event::Invoke(Box::new(invocation.clone())));
+            self.complete(slot, invocation, Answer::Ok(release.value), None);
+            self.next_turn(slot);
+        }
     }
 
     /// An operation is not done yet: another request follows after a pause.
@@ -415,7 +460,7 @@ impl Core<'_> {
 
     /// Whether no operation is open.
     pub(super) fn all_idle(&self) -> bool {
-        self.clients.iter().all(|c| c.waiting.is_none())
+        self.clients.iter().all(Client::is_idle)
     }
 }
 

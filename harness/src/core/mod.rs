@@ -154,7 +154,7 @@ impl<'a> Core<'a> {
             options: &plan.options,
             node_ids: &plan.node_ids,
         };
-        let generator = (workload.clients)(workload, &setup);
+        let generator = workload.generator(&setup);
         Self {
             plan,
             limits,
@@ -239,6 +239,7 @@ impl<'a> Core<'a> {
                 Timer::Client(slot) => self.client_turn(slot),
                 Timer::Timeout(slot) => self.client_timeout(slot),
                 Timer::Again(slot) => self.ask_again(slot),
+                Timer::Expiry(slot) => self.lease_expires(slot),
                 Timer::Link(link) => self.deliver_due(link),
                 Timer::Ready(node, incarnation) => self.node_ready_deadline(node, incarnation),
                 Timer::FaultBegins(index) => self.fault_begins(index),

@@ -151,7 +151,8 @@ impl Core<'_> {
 
     fn after_pass(&mut self, pass: FinalPass) -> Phase {
         let has_converged = self.unanswered == 0 && self.checks.has_converged();
-        if pass.round == 0 || has_converged || self.waiting_is_useless(pass) {
+        let is_over = pass.round == 0 || has_converged || self.waiting_is_useless(pass);
+        if is_over && !self.checks.awaits_message() {
             return Phase::Done;
         }
         let pause_ns = (FIRST_PAUSE_NS << pass.pass.min(8)).min(LONGEST_PAUSE_NS);

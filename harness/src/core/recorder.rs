@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use protocol::RawValue;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent, ReadOnce,
+    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent,
 };
 use workloads::problem::Problem;
 use workloads::{Event, OpRecorder};
@@ -93,7 +93,6 @@ impl Core<'_> {
             dest: Arc::clone(&message.dest),
             between_nodes: message.between_nodes,
             body: Arc::clone(&message.body),
-            read: ReadOnce::default(),
             why,
         }));
     }

@@ -15,6 +15,8 @@ pub(super) enum Timer {
     Timeout(usize),
     /// A client asks again for an operation that was not done yet.
     Again(usize),
+    /// The lease of a client ends.
+    Expiry(usize),
     /// A link has a message to deliver.
     Link(usize),
     /// A node of this incarnation should be ready by now.

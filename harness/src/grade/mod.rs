@@ -11,13 +11,11 @@ mod start;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::Verdict;
 use results::document::{GradeDocument, ItemResult};
-use results::run_dir::remove_tree;
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
 use workloads::Event;
@@ -36,10 +34,10 @@ use crate::transcript_run::run_transcript;
 const TRANSCRIPT_S: f64 = 60.0;
 
 /// What to grade, and how.
-#[derive(Debug)]
-pub struct GradeRequest<'a> {
+#[derive(Debug, Clone)]
+pub struct GradeRequest {
     /// The suite.
-    pub suite: &'a Suite,
+    pub suite: Suite,
     /// The program, for items that run one program.
     pub program: Option<Program>,
     /// Whether it replaces the programs of clusters; the scenarios already include that.
@@ -48,6 +46,8 @@ pub struct GradeRequest<'a> {
     pub programs: Option<PathBuf>,
     /// Scenarios of the clusters, by item id.
     pub scenarios: BTreeMap<String, Scenario>,
+    /// Gradings of the items that are suites or have programs of their own, by item id.
+    pub parts: BTreeMap<String, Self>,
     /// The seed of the first run of every item that does not list its own.
     pub seed: Seed,
     /// Clock of the runs; transcripts use the real one.
@@ -81,11 +81,11 @@ pub trait GradeWatcher {
 /// Runs all items of a suite. A request to stop ends it early: the current run is judged by its
 /// recorded history, and items that were not run are unknown.
 pub async fn grade(
-    request: &GradeRequest<'_>,
+    request: &GradeRequest,
     watcher: &mut dyn GradeWatcher,
     stop: &mut Stops,
 ) -> GradeDocument {
-    let suite = request.suite;
+    let suite = &request.suite;
     let mut grader = Grader {
         request,
         watcher,
@@ -143,7 +143,7 @@ pub fn telling_run(document: &GradeDocument) -> Option<&VerdictDocument> {
 }
 
 struct Grader<'a> {
-    request: &'a GradeRequest<'a>,
+    request: &'a GradeRequest,
     watcher: &'a mut dyn GradeWatcher,
     stop: &'a mut Stops,
     interrupted: bool,
@@ -159,7 +159,7 @@ impl Grader<'_> {
         let items = request.suite.items.iter().enumerate();
         let cases: Vec<(usize, &Item, &Case)> = items
             .filter_map(|(i, item)| match &item.kind {
-                ItemKind::Transcript(case) => Some((i, item, case)),
+                ItemKind::Transcript(case) if !item.is_part() => Some((i, item, &**case)),
                 _ => None,
             })
             .collect();
@@ -207,7 +207,8 @@ impl Grader<'_> {
                 return;
             }
             let result = match &item.kind {
-                ItemKind::Transcript(_) => continue,
+                _ if item.is_part() => self.part(item).await,
+                ItemKind::Transcript(_) | ItemKind::Suite(_) => continue,
                 ItemKind::Run(order) => {
                     self.watcher.begins(item);
                     self.runs(item, order).await
@@ -219,6 +220,17 @@ impl Grader<'_> {
             };
             self.keep(i, result);
         }
+    }
+
+    /// Grades an item as a suite of its own.
+    async fn part(&mut self, item: &Item) -> ItemResult {
+        let Some(mut part) = self.request.parts.get(&item.id).cloned() else {
+            return points::undecided(item, "there is no suite".to_owned());
+        };
+        part.dir = self.request.dir.join(&item.id);
+        let document = Box::pin(grade(&part, self.watcher, self.stop)).await;
+        self.interrupted = document.interrupted;
+        points::of_part(item, &document)
     }
 
     /// Runs an item with each of its seeds.
@@ -290,27 +302,12 @@ impl Grader<'_> {
 }
 
 /// Runs a transcript in a directory of its own.
-async fn transcript(
-    request: &GradeRequest<'_>,
-    item: &Item,
-    case: &Case,
-    cpu: Duration,
-) -> ItemResult {
+async fn transcript(request: &GradeRequest, item: &Item, case: &Case, cpu: Duration) -> ItemResult {
     let dir = request.dir.join(&item.id);
     let Some(program) = &request.program else {
         return points::undecided(item, "there is no program (--bin)".to_owned());
     };
-    let done = match prepare_directory(&dir) {
-        Ok(()) => run_transcript(case, program, &dir, cpu).await,
-        Err(error) => Err(error),
-    };
+    let done = run_transcript(case, program, &dir, cpu).await;
     let done = done.map_err(|error| format!("{}: {error}", dir.display()));
-    points::of_transcript(item, case, done)
-}
-
-/// Creates the directory and removes the program's files of an earlier grading, but nothing else: a
-/// program must not find the files of another.
-fn prepare_directory(dir: &Path) -> io::Result<()> {
-    remove_tree(&dir.join("program"))?;
-    std::fs::create_dir_all(dir)
+    points::of_transcript(item, done)
 }

@@ -2,9 +2,9 @@
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::document::{ItemResult, Mismatch, NodeReport};
+use results::document::{GradeDocument, ItemResult, Mismatch, NodeReport};
 use workloads::suite::Item;
-use workloads::transcript::{self, Case, TranscriptResult, side_by_side};
+use workloads::transcript::{self, TranscriptResult, side_by_side};
 
 use crate::cluster::points_of;
 use crate::supervisor::LastWords;
@@ -16,11 +16,7 @@ const COLUMNS: usize = 80;
 const GENERAL: &[&str] = &["protocol", "crash", "progress"];
 
 /// The row of a transcript.
-pub(super) fn of_transcript(
-    item: &Item,
-    case: &Case,
-    done: Result<TranscriptRun, String>,
-) -> ItemResult {
+pub(super) fn of_transcript(item: &Item, done: Result<TranscriptRun, String>) -> ItemResult {
     let run = match done {
         Ok(run) => run,
         Err(error) => return undecided(item, format!("could not be done: {error}")),
@@ -49,7 +45,7 @@ pub(super) fn of_transcript(
         details: match crashed && !result.missing.iter().any(|m| m.nearest.is_some()) {
             // Output that is missing after a crash explains nothing.
             true => Vec::new(),
-            false => side_by_side(&result, case.strict, COLUMNS),
+            false => side_by_side(&result, COLUMNS),
         },
         stderr_tail: if failed { run.stderr_tail } else { Vec::new() },
         note: result.note,
@@ -182,6 +178,40 @@ pub(super) fn of_cluster(item: &Item, run: Result<VerdictDocument, String>) -> I
     };
     result.runs.push(run);
     result
+}
+
+/// The row of a suite in a suite: its share of the item's points, and the evidence of its first
+/// failure.
+pub(super) fn of_part(item: &Item, grade: &GradeDocument) -> ItemResult {
+    let share =
+        u64::from(item.points) * u64::from(grade.points) / u64::from(grade.max_points.max(1));
+    let mut result = row(item, grade.verdict);
+    if let Some(failed) = grade
+        .items
+        .iter()
+        .find(|inner| inner.verdict != Verdict::Valid)
+    {
+        let note = match (&grade.start, grade.items.len()) {
+            (Some(start), _) => start.summary.clone(),
+            (None, 1) => failed.note.clone(),
+            (None, _) => format!("{}: {}", failed.id, failed.note),
+        };
+        result = ItemResult {
+            points: u32::try_from(share).unwrap_or(item.points),
+            note,
+            mismatches: failed.mismatches.clone(),
+            details: failed.details.clone(),
+            stderr_tail: failed.stderr_tail.clone(),
+            runs: failed.runs.clone(),
+            ..result
+        };
+    }
+    ItemResult {
+        weak: grade.items.iter().all(|inner| inner.weak),
+        time_s: grade.items.iter().map(|inner| inner.time_s).sum(),
+        items: grade.items.clone(),
+        ..result
+    }
 }
 
 /// The row of an item that was not run because the program does not start.

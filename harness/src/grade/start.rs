@@ -8,7 +8,7 @@ use serde_json::Value;
 use workloads::event::{NodeEvent, NodeEventKind, ProblemEvent};
 use workloads::problem::Problem;
 use workloads::suite::{Item, ItemKind};
-use workloads::{Event, RunOptions};
+use workloads::{Event, RunOptions, Workload, workload_of};
 
 use super::Grader;
 use crate::run::{Place, RunRequest, run};
@@ -20,15 +20,22 @@ impl Grader<'_> {
     /// Starts one node and sends it `init`. Returns the run if the program cannot take part.
     pub(super) async fn start(&mut self) -> Option<VerdictDocument> {
         let items = &self.request.suite.items;
-        let is_cluster = |item: &Item| matches!(item.kind, ItemKind::Cluster(_));
+        let has_others = |item: &Item| item.is_part() || matches!(item.kind, ItemKind::Cluster(_));
         let program = self.request.program.as_ref();
-        let program = program.filter(|_| !items.iter().any(is_cluster))?;
+        let program = program.filter(|_| !items.iter().any(has_others))?;
         let dir = self.request.dir.join(START);
+        // The `init` of a workload may have fields that the program cannot do without.
+        let of_run = items.iter().find_map(|item| match &item.kind {
+            ItemKind::Run(run) => Some(&run.options),
+            _ => None,
+        });
+        let own = of_run.filter(|options| workload_of(options).is_ok_and(Workload::has_own_init));
         let request = RunRequest {
             program: program.clone(),
             seed: self.request.seed,
             options: RunOptions {
-                workload: "echo".to_owned(),
+                workload: own.map_or("echo", |own| &own.workload).to_owned(),
+                workload_text: own.and_then(|own| own.workload_text.clone()),
                 node_count: 1,
                 rate: 0.0,
                 time_limit: 0.001,
@@ -72,6 +79,6 @@ fn sends_init(item: &Item) -> bool {
     match &item.kind {
         ItemKind::Transcript(case) => case.input.first().is_some_and(is_init),
         ItemKind::Run(_) => true,
-        ItemKind::Cluster(_) => false,
+        ItemKind::Cluster(_) | ItemKind::Suite(_) => false,
     }
 }

@@ -188,7 +188,8 @@ fn grade_small(stopped: bool) -> (GradeDocument, RecordingWatcher) {
     let bin = crate::supervisor::tests::script(dir.path(), "node.py", ECHO);
     let request = GradeRequest {
         clock: crate::run::Clock::Auto,
-        suite: &Suite::parse(SUITE, &workloads::workload_by_name).unwrap(),
+        parts: BTreeMap::new(),
+        suite: Suite::parse(SUITE, &workloads::workload_by_name).unwrap(),
         program: Some(Program {
             bin,
             args: Vec::new(),

@@ -8,7 +8,6 @@ use results::{Exit, RunDir, VerdictDocument};
 use workloads::toml_file::FileErrors;
 
 use crate::plan::{Plan, PlanError};
-use crate::run::load_workload;
 use crate::supervisor::Program;
 
 /// A recorded run.
@@ -111,9 +110,10 @@ impl Recorded {
                 again: verdict.map_or("splitbrain cluster".to_owned(), |verdict| verdict.replay),
             });
         }
-        let plan = plan_in(&directory)?;
+        let mut plan = plan_in(&directory)?;
         if let Some(text) = directory.read_workload()? {
-            load_workload(&plan.options.workload, &text)?;
+            workloads::load_workload(&plan.options.workload, &text)?;
+            plan.options.workload_text = Some(text.into());
         }
         Ok(Self {
             plan,

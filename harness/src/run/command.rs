@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use results::run_dir::WORKLOAD;
 use serde_json::Value;
-use workloads::RunOptions;
 use workloads::random::Seed;
+use workloads::{RunOptions, workload_of};
 
 use crate::supervisor::Program;
 
@@ -65,11 +66,15 @@ pub fn replay_command(directory: &Path) -> String {
     format!("splitbrain replay {}", quoted(&directory.to_string_lossy()))
 }
 
-/// `splitbrain test ...` with everything that is not a default.
+/// `splitbrain test ...` with everything that is not a default. A workload file is the copy in the
+/// directory of the run, which has the rules of a suite as well.
 #[must_use]
-pub fn test_command(program: &Program, seed: Seed, options: &RunOptions) -> String {
+pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &Path) -> String {
     let mut words = vec!["splitbrain".to_owned(), "test".to_owned(), "-w".to_owned()];
-    words.push(options.workload.clone());
+    words.push(match options.workload_text {
+        Some(_) => quoted(&run.join(WORKLOAD).to_string_lossy()),
+        None => options.workload.clone(),
+    });
     words.push("--bin".to_owned());
     words.push(quoted(&program.bin.to_string_lossy()));
     words.extend(flags(options));
@@ -89,7 +94,11 @@ fn flags(options: &RunOptions) -> Vec<String> {
         Ok(Value::Object(fields)) => fields,
         _ => serde_json::Map::new(),
     };
-    let defaults = fields(&RunOptions::default());
+    let defaults = fields(
+        &workload_of(options)
+            .map(|workload| workload.options.clone())
+            .unwrap_or_default(),
+    );
     let mut words = Vec::new();
     for (key, value) in fields(options) {
         if key == "workload" || defaults.get(&key) == Some(&value) {
@@ -100,7 +109,7 @@ fn flags(options: &RunOptions) -> Vec<String> {
             Value::Bool(_) => {}
             Value::Array(items) => {
                 let items: Vec<&str> = items.iter().filter_map(Value::as_str).collect();
-                words.push(items.join(","));
+                words.push(quoted(&items.join(",")));
             }
             Value::String(text) => words.push(quoted(&text)),
             other => words.push(plain_number(&other.to_string())),
@@ -145,7 +154,7 @@ mod tests {
             ..RunOptions::default()
         };
         assert_eq!(
-            test_command(&program, Seed(42), &options),
+            test_command(&program, Seed(42), &options, Path::new("run")),
             "splitbrain test -w broadcast --bin './my node.py' --concurrency 2n --lenient \
              --nemesis partition,kill --time-limit 20 --seed 0x2a -- -v 'it'\\''s'"
         );

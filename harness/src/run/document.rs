@@ -55,7 +55,7 @@ pub(super) fn write(
         replay: if replayable {
             replay_command(directory.path())
         } else {
-            test_command(program, plan.seed, &plan.options)
+            test_command(program, plan.seed, &plan.options, directory.path())
         },
         options: serde_json::to_value(&plan.options).unwrap_or_default(),
         stats: stats(judgement.stats, end.wall_s, end.trust.virtual_s),

@@ -7,7 +7,6 @@ mod recheck;
 mod record;
 mod recorded;
 mod verify;
-mod workload;
 
 use std::path::PathBuf;
 use std::time::Instant;
@@ -16,7 +15,7 @@ use results::run_dir::{NODES, RunDirError, WORKLOAD};
 use results::{RunDir, VerdictDocument};
 use workloads::random::Seed;
 use workloads::run_checks::Judgement;
-use workloads::{Event, RunOptions, Workload, workload_by_name};
+use workloads::{Event, RunOptions, Workload, workload_of};
 
 use crate::core::{HostLimits, Judged};
 use crate::drive::{Stop, WorkPlace, real, simulated, virtual_time};
@@ -34,7 +33,6 @@ pub use recheck::recheck;
 use record::Record;
 pub(crate) use record::{Finished, write_operation};
 pub use verify::VERIFY_CHECK;
-pub use workload::load_workload;
 
 /// What shall be run.
 #[derive(Debug, Clone)]
@@ -95,7 +93,7 @@ pub async fn run(
     watcher: Watcher<'_>,
     stop: &mut Stops,
 ) -> Result<VerdictDocument, RunError> {
-    workload_by_name(&request.options.workload)
+    workload_of(&request.options)
         .and_then(|workload| workload.has_checks(&request.options.without))
         .map_err(RunError::Workload)?;
     let bin = program_words(&request.program);
@@ -129,7 +127,7 @@ pub async fn run_plan(
     watcher: Watcher<'_>,
     stop: &mut Stops,
 ) -> Result<VerdictDocument, RunError> {
-    let workload = workload_by_name(&plan.options.workload).map_err(RunError::Workload)?;
+    let workload = workload_of(&plan.options).map_err(RunError::Workload)?;
     let chosen = choose(clock, plan)?;
     let directory = match place {
         Place::At(path) => RunDir::create_at(path)?,
@@ -139,8 +137,8 @@ pub async fn run_plan(
         }
     };
     directory.write_plan(plan)?;
-    if let Some(file) = workload.file {
-        directory.write_file(WORKLOAD, &file.text)?;
+    if let Some(text) = &plan.options.workload_text {
+        directory.write_file(WORKLOAD, text)?;
     }
     let nodes_dir = directory.path().join(NODES);
     directory.write_environment(&match &chosen {
@@ -283,7 +281,7 @@ pub fn simulate_plan(
     bug: Option<&str>,
     watcher: Watcher<'_>,
 ) -> Result<Judgement, String> {
-    let workload = workload_by_name(&plan.options.workload)?;
+    let workload = workload_of(&plan.options)?;
     let run = simulated::run(plan, workload, node, bug, watcher);
     run.map(|judged| judged.judgement)
         .map_err(|e| e.to_string())

@@ -4,7 +4,7 @@ use checker::Verdict;
 use results::VerdictDocument;
 use results::run_dir::{RunDirError, Wanted};
 use workloads::run_checks::RunChecks;
-use workloads::{Setup, workload_by_name};
+use workloads::{Setup, workload_of};
 
 use super::recorded::replay_events;
 use super::{RunError, VERIFY_CHECK};
@@ -22,7 +22,7 @@ pub fn recheck(
     let Recorded {
         directory, plan, ..
     } = recorded;
-    let workload = workload_by_name(&plan.options.workload).map_err(RunError::Workload)?;
+    let workload = workload_of(&plan.options).map_err(RunError::Workload)?;
     let setup = Setup {
         options: &plan.options,
         node_ids: &plan.node_ids,

@@ -12,6 +12,9 @@ use workloads::event::{FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEve
 
 /// What the journal says of a node that answered `init`.
 pub(super) const READY: &str = "it takes part";
+pub(super) const KILLED: &str = "it was killed by the nemesis";
+pub(super) const PAUSED: &str = "it was stopped by the nemesis";
+pub(super) const RESUMED: &str = "it was continued by the nemesis";
 
 /// Writes every event of a run to its file.
 pub(super) struct Record {
@@ -137,9 +140,9 @@ fn node_line(kind: &NodeEventKind) -> (Cow<'_, str>, Option<Box<RawValue>>) {
             None,
         ),
         NodeEventKind::Ready => plain(READY),
-        NodeEventKind::Killed => plain("it was killed by the nemesis"),
-        NodeEventKind::Paused => plain("it was stopped by the nemesis"),
-        NodeEventKind::Resumed => plain("it was continued by the nemesis"),
+        NodeEventKind::Killed => plain(KILLED),
+        NodeEventKind::Paused => plain(PAUSED),
+        NodeEventKind::Resumed => plain(RESUMED),
         NodeEventKind::Problem(problem) => {
             let details = json!({
                 "problem": problem.problem, "hint": problem.hint,

@@ -11,12 +11,12 @@ use results::run_dir::{HISTORY, JOURNAL, JournalEvent, JournalLine, RunDirError}
 use serde::Deserialize;
 use workloads::Event;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent, ReadOnce,
+    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent,
 };
 use workloads::options::Fault;
 use workloads::problem::Problem;
 
-use super::record::READY;
+use super::record::{KILLED, PAUSED, READY, RESUMED};
 use crate::plan::Plan;
 
 /// Hands all events of a run to the sink, in the order in which they happened.
@@ -184,12 +184,11 @@ impl Messages<'_> {
             dest: dest.into(),
             between_nodes: is_node(src) && is_node(dest),
             body: self.bodies.get(&id).cloned()?,
-            read: ReadOnce::default(),
             why: line.why.as_deref().map(Into::into),
         }))
     }
 
-    /// Starts and faults of processes are for people; no check needs them.
+    /// Starts and exits of processes are for people; no check needs them.
     fn node_event(&self, line: &JournalLine<'_>, why: &str) -> Option<Event> {
         let kind = match line.body {
             Some(body) => {
@@ -204,6 +203,9 @@ impl Messages<'_> {
                 })
             }
             None if why == READY => NodeEventKind::Ready,
+            None if why == KILLED => NodeEventKind::Killed,
+            None if why == PAUSED => NodeEventKind::Paused,
+            None if why == RESUMED => NodeEventKind::Resumed,
             None => return None,
         };
         Some(Event::Node(NodeEvent {

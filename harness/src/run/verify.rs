@@ -59,7 +59,7 @@ pub(super) async fn verify(
             .level_why
             .push("a second run was not the same".to_owned());
         verdict.replayable = false;
-        verdict.replay = test_command(program, plan.seed, &plan.options);
+        verdict.replay = test_command(program, plan.seed, &plan.options, first.path());
     }
     first.write_verdict(&verdict)?;
     Ok(verdict)

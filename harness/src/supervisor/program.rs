@@ -18,6 +18,17 @@ pub struct Program {
 }
 
 impl Program {
+    /// A program with arguments, which runs in the directory of each node.
+    #[must_use]
+    pub fn new(bin: impl Into<PathBuf>, args: &[String]) -> Self {
+        Self {
+            bin: bin.into(),
+            args: args.to_vec(),
+            env: Vec::new(),
+            dir: None,
+        }
+    }
+
     /// The program with absolute paths, because each node runs in its own directory. Symbolic links
     /// are kept: a Python of a virtual environment finds its files by the link's path. An argument
     /// that names an existing path (`node.py`, `./config`, `.`) becomes absolute as well, so that

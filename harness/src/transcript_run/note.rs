@@ -61,7 +61,7 @@ impl Outcome<'_> {
     fn stop(&self, failed: bool) -> Option<String> {
         match self.ending {
             Ending::TimedOut if failed => {
-                Some(format!("stopped after {} ms", self.case.timeout_ms))
+                Some(format!("stopped after {} ms", self.case.limit_ms()))
             }
             Ending::TooMuch => Some(format!(
                 "stopped because it wrote more than {} lines",

@@ -16,7 +16,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The input of a case, and how much of it has been sent.
 pub(super) struct Pacing<'a> {
     lines: &'a [String],
-    sent: usize,
+    pub(super) sent: usize,
     /// The `msg_id` whose response is pending, and the deadline for it.
     awaited: Option<(Value, Duration)>,
     /// All waits end at this time.
@@ -69,7 +69,7 @@ impl<'a> Pacing<'a> {
         self.awaited.as_ref().map(|(_, until)| *until)
     }
 
-    fn is_waiting(&self, now: Duration) -> bool {
+    pub(super) fn is_waiting(&self, now: Duration) -> bool {
         self.awaited.as_ref().is_some_and(|(_, until)| now < *until)
     }
 }

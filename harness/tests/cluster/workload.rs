@@ -156,7 +156,9 @@ fn a_stale_read_is_tied_to_what_was_sent() {
 #[test]
 fn a_store_that_is_asked_for_something_else_is_told_so() {
     let place = place();
-    let more = format!("[workload.write]\npath = '/store/{{key}}'\n{SECOND}");
+    let more = format!(
+        "[workload.write]\ninvoke = {{ method = 'PUT', path = '/store/{{key}}', body = '{{value}}' }}\n{SECOND}"
+    );
     let verdict = run(place.path(), &more, None);
     let progress = check(&verdict, "progress");
     assert_eq!(progress["verdict"], "invalid", "{verdict:#}");

@@ -5,7 +5,6 @@ use std::process::Command;
 
 use nodes::NODES;
 use nodes::starters::{LANGUAGES, Language};
-use workloads::WORKLOADS;
 
 use super::programs::{Ready, succeed, tool};
 use super::run::{BINARY, first_difference, run, virtual_time};
@@ -53,9 +52,9 @@ fn starters_repeat() {
     for language in LANGUAGES {
         // They differ in comments only, so that compiled ones need not all be built.
         let all = if language.build.is_none() {
-            WORKLOADS
+            NODES
         } else {
-            &WORKLOADS[..1]
+            &NODES[..1]
         };
         for workload in all {
             let name = workload.name;

@@ -27,7 +27,7 @@ fn pages() -> Vec<(String, String)> {
         ("workloads.md".to_owned(), workload::index()),
         ("zoo.md".to_owned(), zoo::page()),
     ];
-    for workload in workloads::WORKLOADS {
+    for workload in workloads::built_in_workloads() {
         let name = format!("workloads/{}.md", workload.name);
         pages.push((name, workload::page(workload)));
     }

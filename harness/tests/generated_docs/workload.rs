@@ -1,14 +1,13 @@
 //! One page for every workload, and their index.
 
-use nodes::BUGS;
 use workloads::options::Fault;
 use workloads::suite::{BUILT_IN, BuiltIn, ItemKind, Suite};
-use workloads::{WORKLOADS, Workload};
+use workloads::{Workload, built_in_workloads};
 
 use super::markdown::{NOTICE, block, code, paragraph, table};
 
 pub(crate) fn index() -> String {
-    let rows = WORKLOADS.iter().map(|workload| {
+    let rows = built_in_workloads().map(|workload| {
         let link = format!("[{0}](workloads/{0}.md)", workload.name);
         vec![link, workload.title.to_owned()]
     });
@@ -40,16 +39,22 @@ pub(crate) fn page(info: &Workload) -> String {
         paragraph(info.doc)
     )];
     sections.push(format!("## Requests\n\n{}", requests(info)));
-    let checks = info
-        .checks
-        .iter()
-        .map(|c| vec![code(c.name), c.doc.to_owned()]);
+    let checks = info.checks.iter().map(|c| {
+        let messages = c
+            .messages()
+            .into_iter()
+            .map(|one| format!("<br>{}", code(&one)));
+        vec![
+            code(c.name),
+            c.doc.to_owned() + &messages.collect::<String>(),
+        ]
+    });
     sections.push(format!(
         "## Checks\n\n{}",
         table(&["check", "what it demands"], checks)
     ));
     sections.extend(suites_of(info.name).map(|(name, suite)| graded(name, &suite)));
-    sections.push(format!("## Try it\n\n{}", try_it(info.name)));
+    sections.push(format!("## Try it\n\n{}", try_it(info)));
     sections.join("\n")
 }
 
@@ -60,15 +65,16 @@ fn lower_first(text: &str) -> String {
 }
 
 fn requests(info: &Workload) -> String {
-    let request = |rpc: &workloads::RpcDef| {
+    let request = |rpc: &workloads::Rpc| {
+        let replies = rpc.replies.iter().map(|(_, reply)| format!("\n{reply}"));
         let example = block(
             "json",
-            &format!("{}\n{}", rpc.example_request(), rpc.example_reply()),
+            &(rpc.request.clone() + &replies.collect::<String>()),
         );
-        format!("{}\n{example}", paragraph(rpc.doc))
+        format!("{}\n{example}", paragraph(&rpc.doc))
     };
-    let requests: Vec<String> = info.rpcs.iter().map(request).collect();
-    let required: Vec<String> = info.required.iter().map(|f| code(f)).collect();
+    let requests: Vec<String> = info.rpcs().iter().map(request).collect();
+    let required: Vec<String> = info.required().iter().map(|one| code(one.kind)).collect();
     let least = paragraph(&format!(
         "A run counts only if at least one operation of each of these kinds was answered: {}.",
         required.join(", ")
@@ -104,8 +110,8 @@ fn graded(name: &str, suite: &Suite) -> String {
     format!("## Graded by the suite `{name}`\n\n{items}{notes}")
 }
 
-fn try_it(name: &str) -> String {
-    let bug = BUGS.iter().find(|bug| bug.node == name);
+fn try_it(info: &Workload) -> String {
+    let (name, bug) = (info.name, info.bugs.first());
     let mut lines = vec![
         format!("splitbrain new python {name}"),
         format!("splitbrain test -w {name} --bin {name}/node.py"),

@@ -1,10 +1,11 @@
 //! The page about the zoo.
 
+use nodes::NODES;
 use nodes::quorum::{QUORUM_BUGS, QUORUM_KV, QuorumBug};
-use nodes::{BUGS, Bug, NODES};
+use workloads::{Bug, built_in_workloads};
 
 use super::markdown::{NOTICE, block, code, paragraph, table};
-use super::trial::{SEEDS, catches};
+use super::trial::{SEEDS, bugs_of, catches};
 
 pub(crate) fn page() -> String {
     let intro = paragraph(
@@ -17,7 +18,7 @@ pub(crate) fn page() -> String {
     let example = block("sh", "splitbrain node g-counter --bug local-only");
     let mut sections = vec![format!("# The zoo\n\n{NOTICE}\n{intro}\n{example}")];
     for node in NODES {
-        let rows = BUGS.iter().filter(|bug| bug.node == node.name).map(row);
+        let rows = bugs_of(node.name).iter().map(row);
         let head = [
             "bug",
             "what is wrong",
@@ -28,7 +29,7 @@ pub(crate) fn page() -> String {
         ];
         sections.push(format!("## {}\n\n{}", node.name, table(&head, rows)));
     }
-    sections.push(replicas());
+    sections.extend([replicas(), exercises()]);
     sections.join("\n")
 }
 
@@ -53,8 +54,8 @@ fn replicas() -> String {
     format!("## {QUORUM_KV}\n\n{intro}\n{}", table(&head, rows))
 }
 
-fn list(names: &[&str]) -> String {
-    let names: Vec<String> = names.iter().map(|name| code(name)).collect();
+fn list(names: &[impl ToString]) -> String {
+    let names: Vec<String> = names.iter().map(|name| code(&name.to_string())).collect();
     names.join(", ")
 }
 
@@ -62,14 +63,33 @@ fn row(bug: &Bug) -> Vec<String> {
     let caught = (0..SEEDS).filter(|seed| catches(bug, *seed)).count();
     vec![
         code(bug.name),
-        bug.what.to_owned(),
+        bug.doc.clone(),
         bug.node_count.to_string(),
-        if bug.caught_by.is_empty() {
+        if bug.nemesis.is_empty() {
             "none".to_owned()
         } else {
-            list(bug.caught_by)
+            list(&bug.nemesis)
         },
-        list(bug.anomalies),
+        list(&bug.anomalies),
         format!("{caught} of {SEEDS}"),
     ]
+}
+
+/// The programs in Python.
+fn exercises() -> String {
+    let intro = paragraph("These are caught by a run with the options of their exercise.");
+    let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
+    let row = |bug: &Bug| {
+        Some(vec![
+            code(bug.node),
+            code(bug.name),
+            bug.doc.clone(),
+            code(bug.fails.as_ref()?),
+        ])
+    };
+    let rows = table(
+        &["exercise", "bug", "what is wrong", "check"],
+        bugs.filter_map(row),
+    );
+    format!("## Exercises\n\n{intro}\n{rows}")
 }

@@ -10,7 +10,7 @@ mod trial;
 
 use checker::Verdict;
 use harness::run::simulate;
-use nodes::{BUGS, Bug, NODES};
+use nodes::NODES;
 use workloads::options::Fault;
 use workloads::random::Seed;
 use workloads::run_checks::Judgement;
@@ -58,7 +58,7 @@ fn passes(node: &str) {
 }
 
 fn is_caught(node: &str) {
-    let bugs: Vec<&Bug> = BUGS.iter().filter(|b| b.node == node).collect();
+    let bugs = trial::bugs_of(node);
     assert!(bugs.len() >= 3, "{node} has only {} bugs", bugs.len());
     let escaped: Vec<&str> = bugs
         .iter()

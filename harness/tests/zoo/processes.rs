@@ -4,8 +4,9 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use nodes::{BUGS, Bug, NODES};
+use nodes::NODES;
 use serde_json::Value;
+use workloads::Bug;
 use workloads::RunOptions;
 use workloads::options::Fault;
 
@@ -103,7 +104,10 @@ fn correct_nodes_pass_as_processes() {
 #[test]
 fn broken_nodes_are_caught_as_processes() {
     let mut escaped = Vec::new();
-    for bug in BUGS {
+    for bug in NODES
+        .iter()
+        .flat_map(|node| super::trial::bugs_of(node.name))
+    {
         let mut documents = (0..SEEDS).map(|seed| run(Some(bug.name), seed, &trial_of(bug)));
         let Some(caught) = documents.find(|document| document["verdict"] == "invalid") else {
             escaped.push(format!("{} {}", bug.node, bug.name));
@@ -119,9 +123,7 @@ fn broken_nodes_are_caught_as_processes() {
         );
         let kinds = kinds(&caught);
         assert!(
-            kinds
-                .iter()
-                .any(|kind| bug.anomalies.contains(&kind.as_str())),
+            kinds.iter().any(|kind| bug.anomalies.contains(kind)),
             "{} {}: found {kinds:?} and none of {:?}",
             bug.node,
             bug.name,
@@ -135,8 +137,7 @@ fn broken_nodes_are_caught_as_processes() {
 }
 
 fn trial_of(bug: &Bug) -> RunOptions {
-    let faults = bug.caught_by.iter().map(|f| f.parse().expect("a fault"));
-    options(bug.node, bug.node_count, &faults.collect::<Vec<Fault>>())
+    options(bug.node, bug.node_count, &bug.nemesis)
 }
 
 /// The kinds of all anomalies that were found.

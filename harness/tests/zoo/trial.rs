@@ -2,14 +2,23 @@
 
 use checker::Verdict;
 use harness::run::simulate;
-use nodes::Bug;
-use workloads::RunOptions;
 use workloads::options::{Concurrency, Fault, LatencyDist};
 use workloads::random::Seed;
 use workloads::run_checks::Judgement;
+use workloads::{Bug, RunOptions, workload_by_name};
 
 /// A bug is tried with so many seeds; one of them must catch it.
 pub(crate) const SEEDS: u64 = 5;
+
+/// The bugs in the file of a workload, which must be those of its reference node.
+pub(crate) fn bugs_of(node: &str) -> &'static [Bug] {
+    let bugs = &workload_by_name(node).expect("built in").bugs;
+    assert!(
+        bugs.iter().map(|bug| bug.name).eq(nodes::bugs_of(node)),
+        "{node}"
+    );
+    bugs
+}
 
 /// A run of ten seconds with several clients a node and a network that is not instant.
 pub(crate) fn options(workload: &str, node_count: usize, nemesis: &[Fault]) -> RunOptions {
@@ -39,16 +48,14 @@ pub(crate) fn verdict(judgement: &Judgement) -> Verdict {
 /// Whether a run with this seed catches the bug, by one of the anomalies that the zoo names. To be
 /// caught by others only would mean that the zoo's table is wrong.
 pub(crate) fn catches(bug: &Bug, seed: u64) -> bool {
-    let faults: Vec<Fault> = bug
-        .caught_by
-        .iter()
-        .map(|f| f.parse().expect("a fault"))
-        .collect();
-    let options = options(bug.node, bug.node_count, &faults);
+    let options = options(bug.node, bug.node_count, &bug.nemesis);
     let judgement = run(bug.node, Some(bug.name), seed, options);
     let anomalies = judgement.checks.iter().flat_map(|c| &c.anomalies);
     let kinds: Vec<&str> = anomalies.map(|a| a.kind.as_str()).collect();
-    let named = kinds.iter().any(|kind| bug.anomalies.contains(kind));
+    let named = bug
+        .anomalies
+        .iter()
+        .any(|kind| kinds.contains(&kind.as_str()));
     assert!(
         named || kinds.is_empty(),
         "{} {}, seed {seed}: found {kinds:?} and none of {:?}",

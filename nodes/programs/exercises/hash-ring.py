@@ -1,24 +1,30 @@
 #!/usr/bin/env python3
-"""A hash ring. Bugs: seeded (Python's own hash, which every process seeds for itself), selfish (leaves the
-others out), order (begins the ring at itself)."""
+"""A hash ring with fifty points for each node."""
 import hashlib
 
 import node
+
+ring = []
 
 
 def place(text):
     if node.bug == "seeded":
         return hash(text)
+    if node.bug == "letter-sum":
+        return sum(text.encode())
     return int.from_bytes(hashlib.sha256(text.encode()).digest()[:8], "big")
 
 
 @node.on
 def lookup(message):
-    names = [node.id] if node.bug == "selfish" else sorted(node.all, key=place)
-    if node.bug == "order":
-        names = names[names.index(node.id):] + names[:names.index(node.id)]
     at = place(message["body"]["key"])
-    node.reply(message, node=next((name for name in names if place(name) >= at), names[0]))
+    points = [(point, name) for point, name in ring if name != message["body"]["without"]]
+    owner = next((name for point, name in points if point >= at), points[0][1])
+    node.reply(message, node=points[at % len(points)][1] if node.bug == "modulo" else owner)
 
 
-node.run()
+def start():
+    ring.extend(sorted((place(f"{name}#{number}"), name) for name in node.all for number in range(50)))
+
+
+node.run(start)

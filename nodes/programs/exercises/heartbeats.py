@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""A failure detector. Bugs: immortal (nobody ever dies), hasty (everybody dies at once), one-for-all (one
-clock for all nodes)."""
+"""A failure detector."""
 import time
 
 import node

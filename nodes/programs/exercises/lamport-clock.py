@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""A Lamport clock. Bugs: alone (ignores the clocks of others), equal (does not count the arrival), resets
-(takes over the clock of whoever sent last)."""
+"""A Lamport clock."""
 import node
 
 clock = 0

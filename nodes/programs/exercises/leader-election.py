@@ -1,9 +1,5 @@
 #!/usr/bin/env python3
-"""Elects a leader as Raft does.
-
-Bugs: votes-twice (for everybody who asks in a term), leads-at-once (without the votes of others),
-forgets-term (takes over the term of any message, also an older one).
-"""
+"""Elects a leader as Raft does."""
 import random
 import time
 
@@ -22,7 +18,7 @@ def see(other):
 def tick():
     if state == "leader":
         for name in node.others:
-            node.send(name, type="append_entries", term=term, leader=node.id)
+            node.send(name, type="append_entries", term=term)
     elif time.monotonic() - heard_s > random.uniform(0.15, 0.4):
         stand()
 

@@ -1,9 +1,5 @@
 #!/usr/bin/env python3
-"""Lamport's mutual exclusion.
-
-Bugs: hasty (does not wait for the replies of the others), no-order (enters whoever else waits), slow-clock
-(does not follow the clocks of others).
-"""
+"""Lamport's mutual exclusion."""
 import node
 
 clock = 0

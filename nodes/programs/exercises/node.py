@@ -1,21 +1,24 @@
 """A node: handlers by the type of a message, requests to other nodes, timers.
 
-The first argument names a bug that is built in; without one the program is right.
+`--bug NAME` builds in one of the bugs that the exercise's file lists; without it the program is right.
 """
 import json
 import sys
 import threading
 import time
 
-bug = sys.argv[1] if len(sys.argv) > 1 else None
+bug = sys.argv[-1] if len(sys.argv) > 1 else None
 id = None           # this node's name
 all = []            # the names of all nodes
 others = []         # those of the other nodes
 settings = {}       # the whole body of init
 
+RETRY_S = 0.2
+
 lock = threading.RLock()
 handlers = {}
 pending = {}
+unanswered = {}
 next_id = 0
 
 
@@ -43,14 +46,15 @@ def ask(dest, then, once=False, **body):
         number = next_id
         pending[number] = then
 
-    def repeat():
-        time.sleep(0.2)
-        while number in pending:
-            send(dest, msg_id=number, **body)
-            time.sleep(0.2)
     send(dest, msg_id=number, **body)
     if not once:
-        threading.Thread(target=repeat, daemon=True).start()
+        unanswered[number] = time.monotonic(), dest, body
+
+
+def ask_again():
+    for number, (asked_s, dest, body) in unanswered.items():
+        if time.monotonic() - asked_s > RETRY_S:
+            send(dest, msg_id=number, **body)
 
 
 def every(seconds, action):
@@ -74,9 +78,11 @@ def run(start=None):
                 id, all, settings = body["node_id"], body["node_ids"], body
                 others = [name for name in all if name != id]
                 reply(message)
+                every(RETRY_S, ask_again)
                 if start:
                     start()
             elif "in_reply_to" in body:
+                unanswered.pop(body["in_reply_to"], None)
                 then = pending.pop(body["in_reply_to"], None)
                 if then:
                     then(message)

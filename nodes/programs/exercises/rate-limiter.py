@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""A token bucket for each address. Bugs: generous (fills too fast), strict (holds a quarter of the burst),
-shared (one bucket for all)."""
+"""A token bucket for each address."""
 import time
 
 import node

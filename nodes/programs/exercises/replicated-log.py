@@ -1,9 +1,5 @@
 #!/usr/bin/env python3
-"""A log that n0 keeps; the others pass requests on to it and store copies.
-
-Bugs: early (acknowledges before others have the entry), own-copy (answers a poll from its own copy),
-late-offset (takes the offset when the entry is stored, not when it is appended).
-"""
+"""A log that n0 keeps; the others pass requests on to it and store copies."""
 import node
 
 log = []

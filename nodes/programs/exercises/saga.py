@@ -1,9 +1,5 @@
 #!/usr/bin/env python3
-"""A saga; each step is done by another node.
-
-Bugs: keeps-first (never undoes the first step), undoes-all (also steps that were not done), careless
-(does not look whether a step failed).
-"""
+"""A saga; each step is done by another node."""
 import node
 
 

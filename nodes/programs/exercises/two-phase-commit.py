@@ -1,9 +1,5 @@
 #!/usr/bin/env python3
-"""Two-phase commit: the node that a client asks coordinates.
-
-Bugs: hurry (commits at the first yes), deaf (commits although one said no), split (tells one node
-to commit and the others to abort).
-"""
+"""Two-phase commit: the node that a client asks coordinates."""
 import node
 
 outcomes = {}
@@ -25,7 +21,7 @@ def begin(message):
         for place, name in enumerate(node.others):
             is_told = "commit" if node.bug == "split" and place == 0 else outcomes[txn]
             node.ask(name, lambda _: None, type=is_told, txn=txn)
-        node.reply(message, outcome=outcomes[txn])
+        node.reply(message, outcome="commit" if node.bug == "optimist" else outcomes[txn])
 
     for name in node.others:
         node.ask(name, voted, type="prepare", txn=txn)

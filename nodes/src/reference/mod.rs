@@ -116,10 +116,10 @@ pub fn build(name: &str, bug: Option<&str>, setup: Setup) -> Result<Instance, Un
 }
 
 fn flaws_of(def: &NodeDef, bug: &str) -> Result<Flaws, UnknownNode> {
-    let found = BUGS.iter().find(|b| b.node == def.name && b.name == bug);
+    let found = BUGS.iter().find(|b| (b.0, b.1) == (def.name, bug));
     let unknown = || UnknownNode::Bug {
         node: def.name,
         bug: bug.to_owned(),
     };
-    found.map(|b| Flaws(Some(b.flaw))).ok_or_else(unknown)
+    found.map(|b| Flaws(Some(b.2))).ok_or_else(unknown)
 }

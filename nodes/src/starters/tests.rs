@@ -5,11 +5,13 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-const RPCS: &[Rpc<'_>] = &[Rpc {
-    doc: "Answers with what was sent.",
-    request: r#"{"type":"echo","echo":"hi"}"#,
-    reply: r#"{"type":"echo_ok","echo":"hi"}"#,
-}];
+const MESSAGES: &str = r#"Answers with what was sent.
+  request: {"type":"echo","echo":"hi"}
+  reply:   {"type":"echo_ok","echo":"hi"}"#;
+const TASK: Task<'_> = Task {
+    messages: MESSAGES,
+    whole: MESSAGES,
+};
 
 const INPUT: &str = r#"{"id":1,"src":"c0","dest":"n0","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","n1"]}}
 {"id":2,"src":"c1","dest":"n0","body":{"type":"echo","msg_id":2,"echo":"hi"}}
@@ -39,7 +41,7 @@ impl Drop for Place {
 
 fn written(name: &str) -> Place {
     let place = Place::new(name);
-    let files = write(language(name).unwrap(), "echo", RPCS, &place.0).unwrap();
+    let files = write(language(name).unwrap(), "echo", TASK, &place.0).unwrap();
     assert!(files.iter().all(|file| file.is_file()));
     place
 }
@@ -150,7 +152,7 @@ fn build(place: &Place, program: &str, args: &[&str]) {
 #[test]
 fn nothing_that_is_there_is_overwritten() {
     let place = written("rust");
-    let error = write(language("go").unwrap(), "echo", RPCS, &place.0).expect_err("README.md");
+    let error = write(language("go").unwrap(), "echo", TASK, &place.0).expect_err("README.md");
     assert_eq!(error.kind(), io::ErrorKind::AlreadyExists);
     assert!(!place.0.join("main.go").exists(), "nothing was written");
 }
@@ -159,12 +161,12 @@ fn nothing_that_is_there_is_overwritten() {
 fn the_requests_are_listed_where_they_are_to_be_added() {
     for language in LANGUAGES {
         for file in language.files.iter().map(|file| file.text).chain([README]) {
-            let text = fill(file, language, "echo", RPCS);
+            let text = fill(file, language, "echo", TASK);
             assert!(!text.contains("{{"), "{text}");
         }
-        let source = fill(language.files[0].text, language, "echo", RPCS);
+        let source = fill(language.files[0].text, language, "echo", TASK);
         assert!(source.contains(r#"  request: {"type":"echo","echo":"hi"}"#));
-        let readme = fill(README, language, "echo", RPCS);
+        let readme = fill(README, language, "echo", TASK);
         assert!(readme.contains(&format!("splitbrain grade echo --bin {}", language.bin)));
     }
 }

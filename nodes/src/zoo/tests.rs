@@ -1,24 +1,6 @@
-//! The table of bugs is complete.
+//! Names that are not in the table of bugs.
 
-use std::collections::BTreeSet;
-
-use super::*;
-use crate::{NODES, Setup, build};
-
-#[test]
-fn the_table_is_complete() {
-    let names: BTreeSet<_> = BUGS.iter().map(|b| (b.node, b.name)).collect();
-    assert_eq!(names.len(), BUGS.len());
-    for bug in BUGS {
-        assert!(build(bug.node, Some(bug.name), Setup::default()).is_ok());
-        assert!(!bug.anomalies.is_empty() && bug.node_count > 0);
-    }
-    assert!(
-        NODES
-            .iter()
-            .all(|node| BUGS.iter().any(|bug| bug.node == node.name))
-    );
-}
+use crate::{Setup, build};
 
 #[test]
 fn unknown_names_are_reported() {

@@ -96,6 +96,9 @@ pub struct ItemResult {
     /// The last lines of the program's stderr, where a transcript failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stderr_tail: Vec<String>,
+    /// The items of a suite in a suite.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub items: Vec<ItemResult>,
     /// The runs behind it.
     pub runs: Vec<VerdictDocument>,
 }
@@ -121,6 +124,7 @@ impl ItemResult {
             mismatches: Vec::new(),
             details: Vec::new(),
             stderr_tail: Vec::new(),
+            items: Vec::new(),
             runs: Vec::new(),
         }
     }

@@ -9,6 +9,7 @@ mod grade;
 pub mod schema;
 mod several;
 mod stats;
+mod suite_check;
 mod verdict;
 
 pub use check::{CheckDocument, CheckedOp};
@@ -22,3 +23,4 @@ pub use verdict::{Level, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]
 pub(crate) mod sample;
+pub use suite_check::{CheckedItem, SuiteCheckDocument};

@@ -14,5 +14,7 @@ pub use junit::{grade_as_junit, run_as_junit};
 pub use page::history_page;
 pub use quick_junit::SerializeError;
 pub use style::Style;
-pub use table::{full_grade_report, grade_report, history_report, list, run_report};
+pub use table::{
+    full_grade_report, grade_report, history_report, list, run_report, suite_check_report,
+};
 pub use text::wrapped;

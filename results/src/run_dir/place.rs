@@ -8,24 +8,26 @@ use std::path::{Path, PathBuf};
 use super::tree::remove_tree;
 use super::{
     ENVIRONMENT, HISTORY, JOURNAL, NODES, PLAN, PROGRAMS, REPORT, RunDirError, SCENARIO, SHRINK,
-    VERDICT,
+    VERDICT, WORKLOAD,
 };
 
 /// The link to the last run, beside the workloads' directories.
 const LATEST: &str = "latest";
 
 /// Names of all files and directories that a run leaves in its directory.
-const RUN_FILES: &[&str] = &[
-    PLAN,
-    ENVIRONMENT,
-    HISTORY,
-    JOURNAL,
+/// They are removed in this order: a kill must not leave an old verdict beside a new record.
+pub(crate) const RUN_FILES: &[&str] = &[
     VERDICT,
     REPORT,
     SHRINK,
+    HISTORY,
+    JOURNAL,
     NODES,
     PROGRAMS,
     SCENARIO,
+    WORKLOAD,
+    ENVIRONMENT,
+    PLAN,
 ];
 
 /// Creates `<root>/<workload>/<time>-<seed>`, with a numeric suffix if that exists.
@@ -81,19 +83,7 @@ pub(super) fn make_fresh(path: &Path) -> Result<(), RunDirError> {
             path: path.to_owned(),
         });
     }
-    // The verdict first: a kill in the middle must not leave an old verdict beside a new record.
-    for name in [
-        VERDICT,
-        REPORT,
-        SHRINK,
-        HISTORY,
-        JOURNAL,
-        NODES,
-        PROGRAMS,
-        SCENARIO,
-        ENVIRONMENT,
-        PLAN,
-    ] {
+    for name in RUN_FILES {
         let path = path.join(name);
         remove_tree(&path).map_err(RunDirError::write(&path))?;
     }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::{Reply, Request, number};
 use serde_json::{Map, Value, json};
 
+use crate::generator::{ClientView, Generator, Op, Setup};
 use crate::random::Stream;
 use crate::rounds::{ClientQueues, Rounds};
 use crate::values::Values;
-use crate::workload::{ClientView, Generator, Op, Setup};
 
 /// Numbers that no digest is likely to be, for nodes whose digests are numbers. They fit a float.
 const NO_DIGEST: u64 = 9_007_199_254_000_000;

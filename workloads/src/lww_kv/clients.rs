@@ -9,10 +9,10 @@ use serde_json::{Map, Value};
 use super::entry::{Entry, Timestamp};
 use super::keys::{DRAWN_TIES, Keys, TIES};
 use super::pool::Pool;
+use crate::generator::{ClientView, Generator, Op, Setup};
 use crate::random::Stream;
 use crate::rounds::{ClientQueues, Rounds};
 use crate::values::Values;
-use crate::workload::{ClientView, Generator, Op, Setup};
 
 /// Fields of a read's answer that do not belong to the entry.
 const NOT_OF_THE_ENTRY: &[&str] = &["type", "msg_id", "in_reply_to", "key"];

@@ -1,10 +1,11 @@
 //! What an answer, or none, says about its operation.
 
 use checker::run::OpError;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::mapping::{Mapping, Op, Place};
-use crate::workload::Answer;
+use super::mapping::{Mapping, Op};
+use crate::generator::Answer;
+use crate::operations::Meaning;
 
 /// An answer as it was received.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -57,48 +58,42 @@ const MAY_GO_ON: [u16; 2] = [408, 499];
 impl Mapping {
     /// How an operation ended, by the response to its request.
     ///
-    /// A write that was answered 2xx happened; one that was answered 4xx, or never sent, did not;
-    /// all others may have. A read that has no answer says nothing, so it failed.
+    /// Where no pattern fits, a write that was answered 4xx, or never sent, did not happen; all
+    /// others may have. A read that has no answer says nothing, so it failed.
     #[must_use]
     pub fn end(&self, op: &Op, response: &Result<HttpAnswer, NoAnswer>) -> End {
         let answer = match response {
             Ok(answer) => answer,
             Err(why) => return without(op, why),
         };
-        match &op.value {
-            Some(value) => self.written(value, answer),
-            None => self.read(answer),
-        }
-    }
-
-    fn written(&self, value: &str, answer: &HttpAnswer) -> End {
-        match answer.status {
-            200..300 => End {
-                answer: Answer::Ok(value.into()),
-                version: self.write.version.as_ref().and_then(|at| answer.at(at)),
-            },
-            status @ 400..500 if !MAY_GO_ON.contains(&status) => {
-                Answer::Fail(answer.refusal()).into()
+        let (exchange, mut error) = (self.exchange(op), answer.refusal());
+        let has_failed = match exchange.understand(&answer.to_value(), &op.known()) {
+            Some((Meaning::Ok, told)) => {
+                // Go writes an empty text for an absent value; clients never write one.
+                let value = told
+                    .get("value")
+                    .filter(|value| !value.is_null() && *value != "");
+                return End {
+                    answer: Answer::Ok(value.cloned().unwrap_or_default()),
+                    version: value.and(told.get("version")).cloned(),
+                };
             }
-            _ => Answer::Info(answer.refusal()).into(),
-        }
-    }
-
-    fn read(&self, answer: &HttpAnswer) -> End {
-        let mapping = &self.read;
-        let value = match answer.status {
-            status if status == mapping.missing_status => Some(Value::Null),
-            200..300 => answer.at(&mapping.value),
-            _ => return Answer::Fail(answer.refusal()).into(),
+            Some((meaning, _)) => meaning == Meaning::Fail,
+            None if (200..300).contains(&answer.status) => {
+                let wrong = exchange.answers[0]
+                    .1
+                    .compare(&answer.to_value(), &op.known());
+                for field in wrong.iter().filter(|field| !field.fits) {
+                    error.text += &format!(" without {} in `{}`", field.expected, field.path);
+                }
+                error.name = "malformed-answer".to_owned();
+                false
+            }
+            None => (400..500).contains(&answer.status) && !MAY_GO_ON.contains(&answer.status),
         };
-        match value {
-            None => Answer::Fail(answer.without_value(&mapping.value)).into(),
-            // Go writes an empty text for an absent value; clients never write one.
-            Some(value) if value.is_null() || value == "" => Answer::Ok(Value::Null).into(),
-            Some(value) => End {
-                answer: Answer::Ok(value),
-                version: mapping.version.as_ref().and_then(|at| answer.at(at)),
-            },
+        match has_failed || op.value.is_none() {
+            true => Answer::Fail(error).into(),
+            false => Answer::Info(error).into(),
         }
     }
 }
@@ -123,24 +118,15 @@ fn without(op: &Op, why: &NoAnswer) -> End {
 }
 
 impl HttpAnswer {
-    /// What stands at a place; null where the body is empty.
-    fn at(&self, place: &Place) -> Option<Value> {
-        let text = || String::from_utf8_lossy(&self.body);
-        match place {
-            Place::Body => Some(match text().trim() {
-                "" => Value::Null,
-                text => Value::from(text),
-            }),
-            Place::Header(name) => {
-                let mut headers = self.headers.iter();
-                let header = headers.find(|(known, _)| known.eq_ignore_ascii_case(name))?;
-                Some(Value::from(header.1.trim()))
-            }
-            Place::Pointer(pointer) => {
-                let body: Value = serde_json::from_slice(&self.body).ok()?;
-                body.pointer(pointer).cloned()
-            }
-        }
+    /// As patterns see it: the body is JSON, or else a text without white space at its ends.
+    fn to_value(&self) -> Value {
+        let text = || String::from_utf8_lossy(&self.body).trim().into();
+        let body: Value = serde_json::from_slice(&self.body).unwrap_or_else(|_| text());
+        let headers = self
+            .headers
+            .iter()
+            .map(|(name, value)| (name.to_lowercase(), value.trim()));
+        json!({"status": self.status, "headers": headers.collect::<Value>(), "body": body})
     }
 
     fn refusal(&self) -> OpError {
@@ -148,19 +134,6 @@ impl HttpAnswer {
             code: Some(i64::from(self.status)),
             name: "status".to_owned(),
             text: format!("answered {}{}", self.status, self.quoted()),
-        }
-    }
-
-    fn without_value(&self, place: &Place) -> OpError {
-        let what = match place {
-            Place::Body => "without a body".to_owned(),
-            Place::Header(name) => format!("without a header {name}"),
-            Place::Pointer(pointer) => format!("without {pointer} in its JSON"),
-        };
-        OpError {
-            code: Some(i64::from(self.status)),
-            name: "malformed-answer".to_owned(),
-            text: format!("answered {}{} {what}", self.status, self.quoted()),
         }
     }
 

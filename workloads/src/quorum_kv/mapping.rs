@@ -1,8 +1,12 @@
-//! Operations as HTTP: how they are asked, and where in an answer things stand.
+//! Operations as HTTP, by the templates of workload files.
 
 use schemars::JsonSchema;
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::operations::{Exchange, Meaning, WrittenExchange};
+use crate::pattern::{Known, text_of};
+use crate::toml_file::TomlFile;
 
 /// An operation on a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,81 +26,32 @@ impl Op {
             None => "read",
         }
     }
+
+    /// Its variables.
+    pub(super) fn known(&self) -> Known {
+        let value = self.value.as_deref().map(|value| ("value", value.into()));
+        value
+            .into_iter()
+            .chain([("key", self.key.as_str().into())])
+            .collect()
+    }
+}
+
+/// How a store is written and read, as far as a scenario says it.
+#[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct WrittenMapping {
+    /// A write of {value} to {key}; its answer may tell a {version}.
+    write: WrittenExchange,
+    /// A read of {key}; its answer tells the {value}, if there is one, and may tell a {version}.
+    read: WrittenExchange,
 }
 
 /// How a store is written and read.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Deserialize, JsonSchema)]
-#[serde(default)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Mapping {
-    /// Writes.
-    pub write: WriteMapping,
-    /// Reads.
-    pub read: ReadMapping,
-}
-
-/// A write as HTTP. In path and body, `{key}` and `{value}` stand for what is written.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct WriteMapping {
-    /// The method.
-    #[schemars(regex(pattern = METHOD), example = &"POST")]
-    pub method: String,
-    /// The path, with its slash; {key} and {value} are filled in.
-    #[schemars(regex(pattern = PATH), example = "/kv/{key}")]
-    pub path: String,
-    /// The body, in which they are filled in.
-    pub body: String,
-    /// Where the version of what was written stands in the answer, or "none". A JSON Pointer
-    /// ("/version"), "body" for all of it, or "header:NAME".
-    #[serde(deserialize_with = "version")]
-    #[schemars(with = "String", regex(pattern = PLACE), example = "/version")]
-    pub version: Option<Place>,
-}
-
-/// A read as HTTP. In path and body, `{key}` stands for what is read.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ReadMapping {
-    /// The method.
-    #[schemars(regex(pattern = METHOD), example = &"POST")]
-    pub method: String,
-    /// The path, with its slash; {key} is filled in.
-    #[schemars(regex(pattern = PATH), example = "/kv/{key}")]
-    pub path: String,
-    /// The body, in which it is filled in; none if it is empty.
-    pub body: String,
-    /// Where the value stands in the answer. A JSON Pointer ("/value"), "body" for all of it, or
-    /// "header:NAME".
-    #[schemars(with = "String", regex(pattern = PLACE), example = "/value")]
-    pub value: Place,
-    /// Where its version stands, or "none".
-    #[serde(deserialize_with = "version")]
-    #[schemars(with = "String", regex(pattern = PLACE), example = "/version")]
-    pub version: Option<Place>,
-    /// The status for a key that was never written.
-    pub missing_status: u16,
-}
-
-const METHOD: &str = "^[A-Z]+$";
-const PATH: &str = "^/[!-~]*$";
-const PLACE: &str = "^(/.*|body|header:.*[^ ].*|none)?$";
-
-fn version<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Place>, D::Error> {
-    let text = String::deserialize(deserializer)?;
-    let place = (text != "none").then(|| text.try_into()).transpose();
-    place.map_err(D::Error::custom)
-}
-
-/// Where something stands in an answer.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
-pub enum Place {
-    /// It is the whole body, as text, without white space at its ends.
-    Body,
-    /// The header of this name.
-    Header(String),
-    /// In the JSON of the body, by a JSON Pointer (RFC 6901).
-    Pointer(String),
+    pub(crate) write: Exchange,
+    pub(crate) read: Exchange,
 }
 
 /// What is sent.
@@ -106,84 +61,113 @@ pub struct HttpRequest {
     pub method: String,
     /// Path and query.
     pub path: String,
-    /// What the body is, if there is one.
-    pub content_type: Option<&'static str>,
+    /// Names and values, with the `Content-Type` of a body.
+    pub headers: Vec<(String, String)>,
     /// The body.
     pub body: String,
 }
 
-impl Default for WriteMapping {
-    fn default() -> Self {
-        Self {
-            method: "PUT".to_owned(),
-            path: "/kv/{key}".to_owned(),
-            body: "{value}".to_owned(),
-            version: Some(Place::Pointer("/version".to_owned())),
+impl WrittenMapping {
+    /// What is not said is as the reference replicas have it.
+    pub(crate) fn read(&self, file: &mut TomlFile<'_>) -> Mapping {
+        let put = json!({"method": "PUT", "path": "/kv/{key}", "body": "{value}"});
+        let stored = json!([{}, {"body": {"version": "{version}"}}]);
+        let get = json!({"method": "GET", "path": "/kv/{key}"});
+        let found = json!([
+            {"body": {"value": "{value}"}},
+            {"body": {"value": "{value}", "version": "{version}"}},
+            {"status": 404},
+        ]);
+        Mapping {
+            write: self
+                .write
+                .read(&mut file.at("workload.write"), [&put, &stored]),
+            read: self
+                .read
+                .read(&mut file.at("workload.read"), [&get, &found]),
         }
     }
 }
 
-impl Default for ReadMapping {
+impl Default for Mapping {
     fn default() -> Self {
-        Self {
-            method: "GET".to_owned(),
-            path: "/kv/{key}".to_owned(),
-            body: String::new(),
-            value: Place::Pointer("/value".to_owned()),
-            version: Some(Place::Pointer("/version".to_owned())),
-            missing_status: 404,
-        }
+        let usual = TomlFile::read("", |file, written: WrittenMapping| written.read(file));
+        usual.expect("the usual messages have no mistakes")
     }
 }
 
 impl Mapping {
+    /// What is written and read has to stand in the messages.
+    pub(crate) fn check(&self, file: &mut TomlFile<'_>) {
+        for (f, exchange, names) in [
+            ("write", &self.write, &["key", "value"][..]),
+            ("read", &self.read, &["key"]),
+        ] {
+            if !exchange.is_http() || !exchange.invoke.variables().iter().eq(names) {
+                let error = format!(
+                    "a {f} has a `method`, a `path`, and as variables just {{{}}}",
+                    names.join("} and {")
+                );
+                file.at(&format!("workload.{f}")).error("invoke", error);
+            }
+        }
+        if !self.read.told(Meaning::Ok).contains("value") {
+            let error = "where in the answer does the value stand? Write \"{value}\" there, as in \
+                         ok = [{ body = \"{value}\" }, { status = 404 }]";
+            file.at("workload.read").error("ok", error);
+        }
+    }
+
+    pub(super) fn exchange(&self, op: &Op) -> &Exchange {
+        if op.value.is_some() {
+            &self.write
+        } else {
+            &self.read
+        }
+    }
+
     /// An operation as a request. Keys and values are letters, digits and hyphens: they need no
     /// escapes in paths, nor in JSON.
     #[must_use]
     pub fn request(&self, op: &Op) -> HttpRequest {
-        let (method, path, body) = match op.value {
-            Some(_) => (&self.write.method, &self.write.path, &self.write.body),
-            None => (&self.read.method, &self.read.path, &self.read.body),
-        };
-        let value = op.value.as_deref().unwrap_or_default();
-        let filled = |text: &str| text.replace("{key}", &op.key).replace("{value}", value);
-        let body = filled(body);
+        let request = self.exchange(op).invoke.fill(&op.known());
+        let [method, path, body] = ["method", "path", "body"]
+            .map(|part| request.get(part).map(text_of).unwrap_or_default());
+        let headers = request
+            .get("headers")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten();
+        let mut headers: Vec<_> = headers
+            .map(|(name, value)| (name.clone(), text_of(value)))
+            .collect();
         let content_type = match body.trim_start().chars().next() {
+            _ if headers
+                .iter()
+                .any(|(name, _)| name.eq_ignore_ascii_case("content-type")) =>
+            {
+                None
+            }
             None => None,
             Some('{' | '[' | '"') => Some("application/json"),
             Some(_) => Some("text/plain; charset=utf-8"),
         };
+        headers.extend(content_type.map(|value| ("Content-Type".to_owned(), value.to_owned())));
         HttpRequest {
-            method: method.clone(),
-            path: filled(path),
-            content_type,
+            method,
+            path,
+            headers,
             body,
         }
     }
 }
 
-impl From<Place> for String {
-    fn from(place: Place) -> Self {
-        match place {
-            Place::Body => "body".to_owned(),
-            Place::Header(name) => format!("header:{name}"),
-            Place::Pointer(pointer) => pointer,
-        }
-    }
-}
-
-impl TryFrom<String> for Place {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        match text.strip_prefix("header:").map(str::trim) {
-            _ if text == "body" => Ok(Self::Body),
-            Some(name) if !name.is_empty() => Ok(Self::Header(name.to_owned())),
-            None if text.is_empty() || text.starts_with('/') => Ok(Self::Pointer(text)),
-            _ => Err(format!(
-                "`{text}` is no place in an answer: write \"/value\" for a field of its JSON, \
-                 \"body\" for all of it, or \"header:NAME\""
-            )),
-        }
-    }
+/// Method and path of a request, for sentences.
+pub(super) fn request_line(exchange: &Exchange) -> String {
+    let request = exchange.invoke.example(&Known::default());
+    format!(
+        "{} {}",
+        text_of(&request["method"]),
+        text_of(&request["path"])
+    )
 }

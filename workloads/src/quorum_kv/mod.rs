@@ -25,7 +25,7 @@ mod ties;
 
 pub use answer::{End, HttpAnswer, NoAnswer};
 pub use clients::{Client, Turn};
-pub use mapping::{HttpRequest, Mapping, Op, Place, ReadMapping, WriteMapping};
+pub use mapping::{HttpRequest, Mapping, Op};
 pub use settings::{ClientSetup, Settings};
 
 use checker::Verdict;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use checker::run::{Anomaly, CheckResult, OpError};
 
 use super::Done;
+use super::mapping::request_line;
 use super::settings::Settings;
 
 const NAME: &str = "progress";
@@ -84,8 +85,7 @@ fn is_write(done: &Done) -> bool {
 fn no_write(settings: &Settings, ops: &[Done]) -> Anomaly {
     let writes = ops.iter().filter(|done| is_write(done));
     let (first, error, share) = most_frequent(writes);
-    let write = &settings.mapping.write;
-    let asked = format!("{} {}", write.method, write.path);
+    let asked = request_line(&settings.mapping.write);
     let what = format!(
         "No write was acknowledged. {asked}: {}, {share}.",
         error.text
@@ -95,13 +95,12 @@ fn no_write(settings: &Settings, ops: &[Done]) -> Anomaly {
 
 fn no_read(settings: &Settings, ops: &[Done], counts: Counts) -> Anomaly {
     let reads = || ops.iter().filter(|done| !is_write(done));
-    let read = &settings.mapping.read;
-    let asked = format!("{} {}", read.method, read.path);
+    let asked = request_line(&settings.mapping.read);
     if counts.read > 0 {
         let what = format!(
             "No read found a value. All {} that were answered said that nobody had written the \
-             key (status {}, or null), {asked}",
-            counts.read, read.missing_status
+             key, {asked}",
+            counts.read
         );
         let guess = match counts.acknowledged {
             0 => ". That may be true: no write was acknowledged.",
@@ -174,7 +173,7 @@ fn guess(error: &OpError, table: &str) -> String {
             format!("Does your program want another body? Give it in [{table}].")
         }
         ("malformed-answer", Some(_)) => {
-            format!("Say where in the answer the value stands: `value` in [{table}].")
+            format!("Say where in the answer the value stands: `ok` in [{table}].")
         }
         ("status", Some(500..)) => {
             "That is an error of the program, or too few of its peers answered: see \

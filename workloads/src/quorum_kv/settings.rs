@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use super::mapping::Mapping;
+use super::mapping::{Mapping, WrittenMapping};
 use crate::options::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, unknown};
 
 /// What clients do, how it is sent, and what must hold.
@@ -38,8 +38,10 @@ pub struct Settings {
     /// Which part of the operations must be acknowledged or answered, at least.
     #[schemars(range(min = 0, max = 1))]
     pub availability: f64,
-    /// Operations as HTTP.
     #[serde(flatten)]
+    pub(crate) written: WrittenMapping,
+    /// Operations as HTTP.
+    #[serde(skip)]
     pub mapping: Mapping,
     /// The clients, in the order of the file.
     #[serde(skip)]
@@ -78,6 +80,7 @@ impl Default for Settings {
             timeout_ms: 1000,
             read_share: 0.5,
             availability: 0.0,
+            written: WrittenMapping::default(),
             mapping: Mapping::default(),
             clients: Vec::new(),
         }

@@ -78,14 +78,10 @@ fn a_read_says_something_or_failed() {
     }
     let end = Mapping::default().end(&read(), &answer(200, found));
     assert_eq!(end.version, Some(json!({"n": 1})));
-    let elsewhere = Mapping {
-        read: ReadMapping {
-            value: Place::Body,
-            version: Some(Place::Header("ETag".to_owned())),
-            ..ReadMapping::default()
-        },
-        ..Mapping::default()
-    };
+    let text = "read.ok = { body = '{value}', headers = { ETag = '{version}' } }";
+    let elsewhere =
+        crate::toml_file::TomlFile::read(text, |file, it: mapping::WrittenMapping| it.read(file));
+    let elsewhere = elsewhere.expect("a mapping");
     let end = elsewhere.end(&read(), &answer(200, " a\n"));
     let ok = |value, version| End {
         answer: Answer::Ok(value),
@@ -292,7 +288,7 @@ fn a_store_that_answers_nothing_is_no_pass() {
             "No write was acknowledged. PUT /kv/{key}: answered 404 `404 page not found`, 1 of 1 \
              times. Does your program use another path or method? Give it in [workload.write].",
             "No read found a value. All 1 that were answered said that nobody had written the key \
-             (status 404, or null), GET /kv/{key}. That may be true: no write was acknowledged.",
+            , GET /kv/{key}. That may be true: no write was acknowledged.",
         ]
     );
     assert_eq!(consistency.figures["points"], 0);
@@ -308,7 +304,7 @@ fn a_store_that_answers_nothing_is_no_pass() {
     assert_eq!(
         progress.anomalies[1].summary,
         "No read was answered. GET /kv/{key}: answered 200 `null` without /value in its JSON, 1 of \
-         1 times. Say where in the answer the value stands: `value` in [workload.read]."
+         1 times. Say where in the answer the value stands: `ok` in [workload.read]."
     );
     let [progress, _] = judged(Level::Regular, &[]);
     assert_eq!(progress.verdict, Verdict::Unknown, "nothing was asked");

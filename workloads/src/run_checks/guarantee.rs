@@ -6,9 +6,9 @@ use std::borrow::Cow;
 use checker::recorded::HistoryBuilder;
 use checker::run::{CheckResult, Invocation, Operation};
 use checker::{Budget, Guarantee, Settings, Verdict};
-use serde_json::Value;
 
 use crate::monitor::Monitor;
+use crate::workload::Guaranteed;
 
 /// Maximum number of steps for a judgement, which takes a few seconds. Unlike a limit of time it
 /// ends the same run at the same point on every machine.
@@ -22,8 +22,8 @@ pub(crate) struct GuaranteeMonitor {
     name: &'static str,
     guarantee: Guarantee,
     settings: Settings,
-    /// By function in the history: that of the model. All operations are judged if it is empty.
-    functions: &'static [(&'static str, &'static str)],
+    /// By function in the history: that of the model. Other operations are left out.
+    functions: Vec<(&'static str, &'static str)>,
     history: HistoryBuilder,
     /// By operation: its position, and the messages of its request and its answer.
     messages: Vec<(u64, [Option<u64>; 2])>,
@@ -33,28 +33,22 @@ pub(crate) struct GuaranteeMonitor {
 }
 
 impl GuaranteeMonitor {
-    pub(crate) fn new(name: &'static str, guarantee: Guarantee, judges_early: bool) -> Self {
+    pub(super) fn new(name: &'static str, what: &Guaranteed, judges_early: bool) -> Self {
+        let mut history = HistoryBuilder::default();
         Self {
             name,
-            guarantee,
-            settings: Settings::default(),
-            functions: &[],
-            history: HistoryBuilder::default(),
+            guarantee: what.guarantee,
+            settings: Settings {
+                initial: history.values().number(&what.initial),
+                permits: what.permits,
+                ..Settings::default()
+            },
+            functions: what.functions.clone(),
+            history,
             messages: Vec::new(),
             due: judges_early.then_some(FIRST),
             is_violated: false,
         }
-    }
-
-    /// Judges only these operations, of objects with this initial value.
-    pub(crate) fn only(
-        mut self,
-        functions: &'static [(&'static str, &'static str)],
-        initial: &Value,
-    ) -> Self {
-        self.functions = functions;
-        self.settings.initial = self.history.values().number(initial);
-        self
     }
 
     /// An invocation by the name of the model's function, if it is to be judged.
@@ -65,7 +59,7 @@ impl GuaranteeMonitor {
                 f: (*function).to_owned(),
                 ..op.clone()
             })),
-            _ => (found.is_some() || self.functions.is_empty()).then_some(Cow::Borrowed(op)),
+            _ => found.map(|_| Cow::Borrowed(op)),
         }
     }
 

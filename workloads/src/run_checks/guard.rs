@@ -9,13 +9,13 @@ use crate::Event;
 use crate::monitor::Monitor;
 
 /// A check, or why it is none any more.
-pub(super) struct Guarded {
+pub(super) struct Guarded<R = CheckResult> {
     name: &'static str,
-    check: Result<Box<dyn Monitor>, String>,
+    check: Result<Box<dyn Monitor<R>>, String>,
 }
 
-impl Guarded {
-    pub(super) fn new(check: Box<dyn Monitor>) -> Self {
+impl<R> Guarded<R> {
+    pub(super) fn new(check: Box<dyn Monitor<R>>) -> Self {
         Self {
             name: check.name(),
             check: Ok(check),
@@ -32,7 +32,7 @@ impl Guarded {
 
     /// A check that failed has nothing to wait for.
     pub(super) fn has_converged(&self) -> bool {
-        let has_converged = |check: &dyn Monitor| {
+        let has_converged = |check: &dyn Monitor<R>| {
             catch_unwind(AssertUnwindSafe(|| check.has_converged())).unwrap_or(true)
         };
         self.check
@@ -44,7 +44,7 @@ impl Guarded {
         self.check.as_ref().is_ok_and(|check| check.is_violated())
     }
 
-    fn guarded(&mut self, act: impl FnOnce(&mut dyn Monitor)) {
+    fn guarded(&mut self, act: impl FnOnce(&mut dyn Monitor<R>)) {
         let Ok(check) = &mut self.check else { return };
         // A check that has panicked is never touched again, so its broken state does not matter.
         if let Err(panic) = catch_unwind(AssertUnwindSafe(|| act(check.as_mut()))) {
@@ -52,12 +52,13 @@ impl Guarded {
         }
     }
 
-    pub(super) fn finish(self) -> CheckResult {
+    /// Its result, or an unknown one that says why there is none.
+    pub(super) fn finish(self) -> Result<R, CheckResult> {
         let result = self.check.and_then(|mut check| {
             catch_unwind(AssertUnwindSafe(|| check.finish()))
                 .map_err(|panic| text_of(panic.as_ref()))
         });
-        result.unwrap_or_else(|reason| {
+        result.map_err(|reason| {
             CheckResult::unknown(
                 self.name,
                 format!("The check itself failed ({reason}). This is a mistake in Splitbrain."),

@@ -4,10 +4,12 @@ use checker::run::CheckResult;
 
 use crate::Event;
 use crate::event::ProblemEvent;
+use crate::generator::Setup;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::problem::Judge;
-use crate::workload::{self, Setup, Workload};
+use crate::rules::RulesMonitor;
+use crate::workload::{self, Workload};
 
 mod availability;
 mod guarantee;
@@ -20,12 +22,13 @@ mod unanswered;
 
 pub use stats::{Stats, StatsFold};
 
-pub(crate) use guarantee::GuaranteeMonitor;
+use guarantee::GuaranteeMonitor;
 use guard::Guarded;
 
 /// All checks of one run. A check that panics becomes `unknown`; the others go on.
 pub struct RunChecks {
     checks: Vec<Guarded>,
+    rules: Guarded<Vec<CheckResult>>,
     stats: StatsFold,
     options: RunOptions,
 }
@@ -50,22 +53,27 @@ impl RunChecks {
             Box::new(problems::ProblemCheck::new("crash", Judge::Crash)),
             Box::new(progress::Progress::new(workload)),
         ];
-        let own = workload.checks.iter();
-        let own = own.filter(|check| options.has_check(check.name));
-        checks.extend(own.map(|check| match check.judge {
-            workload::Judge::Monitor(monitor) => monitor(setup),
-            workload::Judge::File(defined) => defined.monitor(check.name, setup),
-            workload::Judge::Guarantee(guarantee) => Box::new(GuaranteeMonitor::new(
-                check.name,
-                guarantee,
-                options.stop_on_violation,
-            )),
-        }));
+        let mut rules = Vec::new();
+        for check in workload
+            .checks
+            .iter()
+            .filter(|check| options.has_check(check.name))
+        {
+            match &check.judge {
+                workload::Judge::Monitor(monitor) => checks.push(monitor(setup)),
+                workload::Judge::Rule(rule) => rules.push((check.name, *rule)),
+                workload::Judge::Guarantee(what) => {
+                    let early = options.stop_on_violation;
+                    checks.push(Box::new(GuaranteeMonitor::new(check.name, what, early)));
+                }
+            }
+        }
         if let Some(demanded) = options.availability {
             checks.push(Box::new(availability::AvailabilityCheck::new(demanded)));
         }
         Self {
             checks: checks.into_iter().map(Guarded::new).collect(),
+            rules: Guarded::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
             stats: StatsFold::default(),
             options: options.clone(),
         }
@@ -74,6 +82,7 @@ impl RunChecks {
     /// Something happened.
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
+        self.rules.on_event(event);
         for check in &mut self.checks {
             check.on_event(event);
         }
@@ -87,7 +96,7 @@ impl RunChecks {
     /// Whether a check is already sure of a violation.
     #[must_use]
     pub fn is_violated(&self) -> bool {
-        self.checks.iter().any(Guarded::is_violated)
+        self.checks.iter().any(Guarded::is_violated) || self.rules.is_violated()
     }
 
     /// Whether more time would not change any result: see [`Monitor::has_converged`].
@@ -96,8 +105,15 @@ impl RunChecks {
         self.checks.iter().all(Guarded::has_converged)
     }
 
+    /// Whether a rule still waits for a message, which even a silent node may send later.
+    #[must_use]
+    pub fn awaits_message(&self) -> bool {
+        !self.rules.has_converged()
+    }
+
     /// The run ends before its time; call it before [`Self::finish`].
     pub fn interrupted(&mut self) {
+        self.rules.interrupted();
         for check in &mut self.checks {
             check.interrupted();
         }
@@ -107,7 +123,13 @@ impl RunChecks {
     #[must_use]
     pub fn finish(self) -> Judgement {
         let stats = self.stats.finish();
-        let mut checks: Vec<CheckResult> = self.checks.into_iter().map(Guarded::finish).collect();
+        let finish = |check: Guarded| check.finish().unwrap_or_else(|unknown| unknown);
+        let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
+        let own = checks.len() - usize::from(self.options.availability.is_some());
+        checks.splice(
+            own..own,
+            self.rules.finish().unwrap_or_else(|unknown| vec![unknown]),
+        );
         checks.extend(limits::check(&self.options, &stats, &checks));
         Judgement { checks, stats }
     }

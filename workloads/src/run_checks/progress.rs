@@ -9,14 +9,14 @@ use super::unanswered::Unanswered;
 use crate::Event;
 use crate::event::{MessageStep, NodeEventKind};
 use crate::monitor::Monitor;
+use crate::operations::Required;
 use crate::problem::Judge;
 use crate::workload::Workload;
 
 /// A run in which nothing was acknowledged says nothing, and never passes.
 #[derive(Debug)]
 pub(super) struct Progress {
-    /// Functions, each with the type of its requests.
-    required: Vec<[&'static str; 2]>,
+    required: Vec<Required>,
     problems: ProblemLog,
     /// Whether any node has answered `init`.
     any_ready: bool,
@@ -59,9 +59,8 @@ impl Progress {
     const NAME: &str = "progress";
 
     pub(super) fn new(workload: &Workload) -> Self {
-        let required = workload.required.iter();
         Self {
-            required: required.map(|f| [f, workload.request_type(f)]).collect(),
+            required: workload.required(),
             problems: ProblemLog::new(Judge::Progress),
             any_ready: false,
             cut_short: false,
@@ -83,7 +82,7 @@ impl Progress {
             let evidence = || Anomaly::new("no-answer", "").with_op(op);
             tally.first.get_or_insert_with(evidence);
         }
-        if self.required.iter().any(|[f, _]| *f == op.invocation.f) {
+        if self.required.iter().any(|one| one.f == op.invocation.f) {
             self.unanswered.on_complete(op);
         }
         // What was cut off by the end of the run was not given the time to answer.
@@ -96,7 +95,7 @@ impl Progress {
     /// The operations that this run cannot do without and that were never acknowledged.
     fn never_acknowledged(&self) -> Findings {
         let mut findings = Findings::new();
-        for [f, kind] in &self.required {
+        for Required { f, kind, .. } in &self.required {
             if let Some(tally) = self.by_f.get(*f).filter(|tally| tally.ok == 0) {
                 findings.add(|| tally.no_answer(kind));
             }
@@ -111,14 +110,16 @@ impl Progress {
             return Some("Not tested: no node ever got ready.".to_owned());
         }
         let lacking = self.required.iter();
-        let lacking = lacking.filter(|[f, _]| !self.by_f.contains_key(*f));
-        let lacking: Vec<&str> = lacking.map(|[_, kind]| *kind).collect();
-        (!lacking.is_empty()).then(|| {
-            format!(
-                "Not tested: no {} was ever issued. Raise the rate or the time limit.",
-                lacking.join(", no ")
-            )
-        })
+        let mut lacking = lacking.filter(|one| !self.by_f.contains_key(one.f));
+        let kinds: Vec<&str> = lacking.clone().map(|one| one.kind).collect();
+        let why = match lacking.next()?.waits_for {
+            Some(name) => format!("No answer told a {{{name}}} for it."),
+            None => "Raise the rate or the time limit.".to_owned(),
+        };
+        Some(format!(
+            "Not tested: no {} was ever issued. {why}",
+            kinds.join(", no ")
+        ))
     }
 
     /// The nodes that did not answer in the end.

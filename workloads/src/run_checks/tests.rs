@@ -8,9 +8,7 @@ use checker::run::test_history::{Step, TestHistory};
 use protocol::RawValue;
 
 use super::*;
-use crate::event::{
-    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent, ReadOnce,
-};
+use crate::event::{FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent};
 use crate::options::{Availability, Fault};
 use crate::problem::Problem;
 use crate::registry::workload_by_name;
@@ -55,7 +53,6 @@ fn message(step: MessageStep, between_nodes: bool, kind: &str) -> Event {
         dest: "n1".into(),
         between_nodes,
         body: Arc::from(body),
-        read: ReadOnce::default(),
         why: None,
     })
 }
@@ -323,7 +320,7 @@ fn a_check_that_panics_is_undecided() {
     for event in events(echoed()) {
         guarded.on_event(&event);
     }
-    let result = guarded.finish();
+    let result = guarded.finish().expect_err("it panicked");
     assert_eq!(result.verdict, Verdict::Unknown);
     assert!(
         result.summary.contains("divided by zero"),

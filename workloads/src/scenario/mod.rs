@@ -289,7 +289,18 @@ impl Scenario {
     /// # Errors
     /// Everything that is wrong with the file, in the order of its lines.
     pub fn parse(text: &str) -> Result<Self, FileErrors> {
-        read::read(text)
+        read::read(text, &crate::registry::workload_by_name)
+    }
+
+    /// The same for a scenario that may name a workload file, which `find` reads.
+    ///
+    /// # Errors
+    /// See [`Self::parse`].
+    pub fn parse_with(
+        text: &str,
+        find: crate::workload_file::Find<'_>,
+    ) -> Result<Self, FileErrors> {
+        read::read(text, find)
     }
 
     /// The process of this name.

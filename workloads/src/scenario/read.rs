@@ -6,11 +6,12 @@ use serde::Deserialize;
 use super::checks::WrittenCheck;
 use super::faults::{Cut, Fault};
 use super::names::{inside, is_process};
-use super::workload::{no_workload, workload};
+use super::workload::{no_workload, of_file, workload};
 use super::{GivenFile, Process, Scenario};
 use crate::options::unknown;
 use crate::quorum_kv::{ClientSetup, NAME, Settings};
 use crate::toml_file::{At, FileErrors, TomlFile};
+use crate::workload_file::Find;
 
 /// A scenario is no place for larger files.
 const MAX_BYTES: usize = 64 * 1024 * 1024;
@@ -47,8 +48,9 @@ struct Head {
     name: String,
     /// One line for lists.
     title: Option<String>,
-    /// What clients of the harness do, and what is judged by it.
-    #[schemars(extend("enum" = [NAME]))]
+    /// What clients of the harness do, and what is judged by it: "quorum-kv", or a workload file
+    /// beside this one.
+    #[schemars(regex(pattern = r"^quorum-kv$|\.toml$"), example = NAME)]
     workload: Option<String>,
 }
 
@@ -66,7 +68,7 @@ struct Call {
     is: String,
 }
 
-pub(super) fn read(text: &str) -> Result<Scenario, FileErrors> {
+pub(super) fn read(text: &str, find: Find<'_>) -> Result<Scenario, FileErrors> {
     TomlFile::read(text, |file, mut written: ScenarioFile| {
         processes(file, &mut written.process, &written.client);
         files(file, &mut written.file);
@@ -81,6 +83,23 @@ pub(super) fn read(text: &str) -> Result<Scenario, FileErrors> {
             checks: Vec::new(),
             workload: None,
         };
+        written.workload.mapping = written.workload.written.read(file);
+        match head
+            .workload
+            .as_deref()
+            .filter(|name| *name != NAME)
+            .map(|name| match name.contains(['.', '/']) {
+                true => find(name),
+                false => Err(crate::options::unknown(
+                    "workload",
+                    name,
+                    [NAME].into_iter(),
+                )),
+            }) {
+            Some(Ok(found)) => of_file(file, &mut written.workload, found),
+            Some(Err(error)) => file.at("scenario").error("workload", error),
+            None => {}
+        }
         scenario.workload = match head.workload {
             Some(_) => Some(workload(file, written.workload, written.client, &scenario)),
             None => no_workload(file),

@@ -4,6 +4,7 @@ use super::Scenario;
 use super::names::is_process;
 use crate::quorum_kv::{ClientSetup, NAME, Settings};
 use crate::toml_file::{At, TomlFile};
+use crate::workload::{Judge, Workload};
 
 /// What belongs to a workload needs one, and without it there must be checks.
 pub(super) fn no_workload(file: &mut TomlFile<'_>) -> Option<Settings> {
@@ -28,7 +29,7 @@ pub(super) fn workload(
     mut clients: Vec<ClientSetup>,
     scenario: &Scenario,
 ) -> Settings {
-    requests(file, &settings);
+    settings.mapping.check(file);
     for i in 0..clients.len() {
         let at = &mut file.at(&format!("client.{i}"));
         let (above, rest) = clients.split_at_mut(i);
@@ -55,18 +56,21 @@ pub(super) fn workload(
     settings
 }
 
-/// What is written and read has to stand in the requests.
-fn requests(file: &mut TomlFile<'_>, settings: &Settings) {
-    let (write, read) = (&settings.mapping.write, &settings.mapping.read);
-    for (at, path, body, name) in [
-        ("workload.write", &write.path, &write.body, "{key}"),
-        ("workload.write", &write.path, &write.body, "{value}"),
-        ("workload.read", &read.path, &read.body, "{key}"),
-    ] {
-        if !path.contains(name) && !body.contains(name) {
-            let message = format!("neither `path` nor `body` has {name}");
-            file.at(at).error("", message);
+/// Takes the messages and the level from a workload file.
+pub(super) fn of_file(file: &mut TomlFile<'_>, settings: &mut Settings, workload: &Workload) {
+    if !workload.is_http() {
+        let error = "its requests have no `path`: programs on stdin and stdout are run by `splitbrain test`";
+        return file.at("scenario").error("workload", error);
+    }
+    let at = file.at("workload");
+    for op in workload.operations.ops.iter().filter(|op| !at.has(op.f)) {
+        match op.f {
+            "write" => settings.mapping.write = op.exchange.clone(),
+            _ => settings.mapping.read = op.exchange.clone(),
         }
+    }
+    if let (Judge::Guarantee(what), false) = (&workload.checks[0].judge, at.has("level")) {
+        settings.level = what.guarantee.level;
     }
 }
 

@@ -3,7 +3,7 @@
 use checker::levels::Level;
 
 use super::*;
-use crate::quorum_kv::{Op, Place};
+use crate::quorum_kv::Op;
 
 /// Two replicas, and more of the head.
 fn text(rest: &str) -> String {
@@ -48,9 +48,8 @@ fn what_is_not_said_has_defaults() {
 #[test]
 fn a_store_is_asked_as_the_mapping_says() {
     let scenario = parse(
-        "[workload.write]\nmethod='POST'\npath='/set?k={key}'\nbody='{\"v\":\"{value}\"}'\n\
-         version='header:ETag'\n\
-         [workload.read]\npath='/get/{key}'\nvalue='body'\nversion='none'\nmissing_status=204\n\
+        "[workload.write]\ninvoke={method='POST', path='/set?k={key}', body={v='{value}'}}\n\
+         [workload.read]\ninvoke={method='GET', path='/get/{key}'}\n\
          [workload]\nlevel='linearizable'\npoints=7\n\
          [[client]]\nname='w'\nto=['peer0']\nreads=0\n\
          [[client]]\nname='r'\nto=['peer1', 'peer0']\n\
@@ -73,14 +72,12 @@ fn a_store_is_asked_as_the_mapping_says() {
         ),
         ("POST", "/set?k=k1", r#"{"v":"w-1"}"#)
     );
-    assert_eq!(write.content_type, Some("application/json"));
-    let read = settings.mapping.request(&op(None));
-    assert_eq!((read.path.as_str(), read.content_type), ("/get/k1", None));
     assert_eq!(
-        settings.mapping.write.version,
-        Some(Place::Header("ETag".to_owned()))
+        write.headers,
+        [("Content-Type".to_owned(), "application/json".to_owned())]
     );
-    assert_eq!(settings.mapping.read.version, None);
+    let read = settings.mapping.request(&op(None));
+    assert_eq!((read.path.as_str(), read.headers.len()), ("/get/k1", 0));
 }
 
 /// What stands in a file, and a part of what is said about it.
@@ -114,28 +111,28 @@ const MISTAKES: &[(&str, &str)] = &[
         "`workload`: expected a table in [single brackets]",
     ),
     (
-        "[workload.write]\nmethod='put'\n",
-        "`method`: expected a text in quotes such as \"POST\"",
+        "[workload.write]\ninvoke={method='put', path='/{key}/{value}'}\n",
+        "a `method` in capitals, such as \"POST\"",
     ),
     (
-        "[workload.write]\npath='kv/{key}'\n",
-        "`path`: expected a text in quotes such as \"/kv/{key}\"",
+        "[workload.write]\ninvoke={method='PUT', path='kv/{key}'}\n",
+        "a `path` such as \"/kv/{key}\"",
     ),
     (
-        "[workload.write]\nbody='x'\n",
-        "neither `path` nor `body` has {value}",
+        "[workload.write]\ninvoke={method='PUT', path='/{key}'}\n",
+        "just {key} and {value}",
     ),
     (
         "[workload.write]\nvalue='/v'\n",
         "`value` is no key of `workload.write`",
     ),
     (
-        "[workload.read]\npath='/kv'\n",
-        "neither `path` nor `body` has {key}",
+        "[workload.read]\ninvoke={method='GET', path='/kv'}\n",
+        "just {key}",
     ),
     (
-        "[workload.read]\nvalue='value'\n",
-        "`value`: expected a text in quotes such as \"/value\"",
+        "[workload.read]\nok={status=200}\n",
+        "where in the answer does the value stand?",
     ),
     (
         "[[client]]\nname='c0'\nto=['peer2']\n",
@@ -204,5 +201,8 @@ fn a_workload_has_to_be_named() {
     );
     let other = text("").replace("quorum-kv", "quorumkv");
     let errors = Scenario::parse(&other).expect_err("unknown").to_string();
-    assert!(errors.contains("`workload`: unknown value `quorumkv`: did you mean quorum-kv?"));
+    assert!(
+        errors.contains("`quorumkv`: did you mean quorum-kv"),
+        "{errors}"
+    );
 }

@@ -19,7 +19,7 @@ use crate::options::{MOST_SEEDS, RunOptions};
 use crate::random::Seed;
 use crate::toml_file::{FileErrors, schema_of};
 use crate::transcript::Case;
-use crate::workload::{CheckDef, Workload};
+use crate::workload::Workload;
 
 /// Number of runs for each check of a workload.
 const RUNS_EACH: u32 = 3;
@@ -44,21 +44,33 @@ pub struct Item {
     pub id: String,
     /// One line about what it demands.
     pub title: String,
-    /// What it is worth when it holds; there are no partial points.
+    /// What it is worth when it holds; only clusters and suites give a part of that.
     pub points: u32,
+    /// Its own program, as a path below the directory of programs.
+    pub program: Option<String>,
     /// What is done.
     pub kind: ItemKind,
+}
+
+impl Item {
+    /// Whether it is graded by itself, as a suite with a program.
+    #[must_use]
+    pub fn is_part(&self) -> bool {
+        self.program.is_some() || matches!(self.kind, ItemKind::Suite(_))
+    }
 }
 
 /// The kinds of item.
 #[derive(Debug, Clone)]
 pub enum ItemKind {
-    /// Lines in, lines expected out; one process.
-    Transcript(Case),
+    /// Lines in, lines expected out.
+    Transcript(Box<Case>),
     /// Runs of a workload.
     Run(Box<RunItem>),
     /// A cluster of programs that talk over TCP.
     Cluster(ClusterItem),
+    /// Another suite, by its name or file.
+    Suite(String),
 }
 
 impl ItemKind {
@@ -69,6 +81,7 @@ impl ItemKind {
             Self::Transcript(_) => "transcript",
             Self::Run(_) => "run",
             Self::Cluster(_) => "cluster",
+            Self::Suite(_) => "suite",
         }
     }
 }
@@ -166,30 +179,41 @@ impl Suite {
     }
 
     /// The suite of a workload that has no other: an item for each of its checks, which share a
-    /// hundred points. `name` is that by which runs find the workload.
+    /// hundred points.
     #[must_use]
-    pub fn of(name: &str, workload: &Workload) -> Self {
-        let options = workload.file.map(|file| file.options.clone());
-        let options = options.unwrap_or_default();
-        let checks = workload.checks;
-        let item = |(number, check): (usize, &CheckDef)| {
-            let others = checks.iter().filter(|other| other.name != check.name);
+    pub fn of(workload: &Workload) -> Self {
+        let mut checks: Vec<_> = workload
+            .checks
+            .iter()
+            .map(|check| (check.name, check.doc))
+            .collect();
+        if checks.is_empty() {
+            checks.push(("answers", "Every request is answered as the file says"));
+        }
+        let item = |(number, (name, doc)): (usize, &(&str, &str))| {
+            let others = checks.iter().map(|(other, _)| (*other).to_owned());
             let options = RunOptions {
-                workload: name.to_owned(),
-                without: others.map(|other| other.name.to_owned()).collect(),
-                ..options.clone()
+                without: others.filter(|other| other != name).collect(),
+                ..workload.options.clone()
             };
             // The first ones get what cannot be divided.
             let points = (100 + checks.len() - 1 - number) / checks.len();
             Item {
-                id: check.name.to_owned(),
-                title: check.doc.trim_end_matches('.').to_owned(),
+                id: (*name).to_owned(),
+                title: doc.trim_end_matches('.').to_owned(),
                 points: u32::try_from(points).unwrap_or_default(),
-                kind: ItemKind::Run(Box::new(RunItem {
-                    options,
-                    seeds: Seeds::Count(RUNS_EACH),
-                    expect: Verdict::Valid,
-                })),
+                program: None,
+                kind: match workload.is_http() {
+                    true => ItemKind::Cluster(ClusterItem {
+                        scenario: options.workload,
+                        more: String::new(),
+                    }),
+                    false => ItemKind::Run(Box::new(RunItem {
+                        options,
+                        seeds: Seeds::Count(RUNS_EACH),
+                        expect: Verdict::Valid,
+                    })),
+                },
             }
         };
         Self {

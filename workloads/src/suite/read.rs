@@ -1,13 +1,17 @@
 //! Reading a suite from TOML.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::{ClusterItem, Item, ItemKind, RunItem, Suite};
-use crate::options::{LONGEST_MS, MOST_POINTS};
-use crate::toml_file::{At, FileErrors, TomlFile, number};
-use crate::transcript::{Case, DEFAULT_TIMEOUT_MS};
-use crate::workload::Workload;
+use crate::options::MOST_POINTS;
+use crate::registry::load_workload;
+use crate::rules::WrittenRule;
+use crate::toml_file::{At, FileErrors, TomlFile};
+use crate::transcript::WrittenCase;
+use crate::workload_file::Find;
 
 /// A suite as it is written.
 #[derive(Deserialize, JsonSchema)]
@@ -42,10 +46,11 @@ struct WrittenItem {
     id: String,
     /// One line about what it demands.
     title: Option<String>,
-    /// What it is worth.
-    #[serde(default = "number::<1, u32>")]
+    /// What it is worth: 1 unless it is said, and 100 for a suite.
     #[schemars(range(min = 0, max = MOST_POINTS))]
-    points: u32,
+    points: Option<u32>,
+    /// Its own program instead of that of --bin: a path below --dir.
+    program: Option<String>,
     #[serde(flatten)]
     kind: Kind,
 }
@@ -53,32 +58,24 @@ struct WrittenItem {
 #[derive(Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "lowercase")]
 enum Kind {
-    Transcript(Transcript),
-    Run(Box<RunItem>),
+    Transcript(WrittenCase),
+    Run(Box<WrittenRun>),
     Cluster(ClusterItem),
+    Suite {
+        /// A built-in suite, or the file of a suite or a workload, relative to this one.
+        #[schemars(example = "lww-kv")]
+        suite: String,
+    },
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Transcript {
-    /// The lines for the program's stdin.
-    input: String,
-    /// The lines that must be on its stdout: JSON, text, or a /regular expression/.
-    output: String,
-    /// Whether `msg_id` in replies and the order of lines count as well.
+struct WrittenRun {
+    #[serde(flatten)]
+    run: RunItem,
+    /// Rules over messages, beside those of the workload.
     #[serde(default)]
-    strict: bool,
-    /// How long the program has, in milliseconds.
-    #[serde(default = "default_timeout_ms")]
-    #[schemars(range(min = 1, max = LONGEST_MS))]
-    timeout_ms: u64,
+    rule: BTreeMap<String, WrittenRule>,
 }
-
-fn default_timeout_ms() -> u64 {
-    DEFAULT_TIMEOUT_MS
-}
-
-/// Finds a workload by its name or file; the error says which there are, or what is wrong with it.
-pub(super) type Find<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
 
 /// Reads a suite whose runs use the workloads that can be found.
 pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
@@ -92,8 +89,17 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
                 at.error("id", message);
             }
             let kind = match item.kind {
-                Kind::Transcript(written) => ItemKind::Transcript(case(at, &written)),
-                Kind::Run(run) => ItemKind::Run(Box::new(whole_run(at, *run, find))),
+                Kind::Transcript(written) => ItemKind::Transcript(Box::new(written.read(at))),
+                Kind::Suite { suite } => ItemKind::Suite(suite),
+                Kind::Run(written) => {
+                    for (name, rule) in &written.rule {
+                        rule.read(&mut file.at(&format!("item.{i}.rule.{name}")), name);
+                    }
+                    let is_sound = !file.has_errors();
+                    let at = &mut file.at(&format!("item.{i}"));
+                    let rules = at.excerpt("rule").filter(|_| is_sound);
+                    ItemKind::Run(Box::new(whole_run(at, written.run, rules, find)))
+                }
                 Kind::Cluster(mut cluster) => {
                     if let Some(more) = &head.more {
                         cluster.more = format!("{more}\n{}", cluster.more);
@@ -104,7 +110,12 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
             items.push(Item {
                 title: item.title.unwrap_or_else(|| item.id.clone()),
                 id: item.id,
-                points: item.points,
+                points: item.points.unwrap_or(if let ItemKind::Suite(_) = kind {
+                    100
+                } else {
+                    1
+                }),
+                program: item.program,
                 kind,
             });
         }
@@ -117,35 +128,34 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
     })
 }
 
-fn case(at: &mut At<'_, '_>, written: &Transcript) -> Case {
-    let case = Case::parse(&written.input, &written.output).unwrap_or_else(|bad| {
-        at.error_in("output", &bad.line, bad.to_string());
-        Case::default()
-    });
-    Case {
-        strict: written.strict,
-        timeout_ms: written.timeout_ms,
-        ..case
-    }
-}
-
 /// A run needs a workload that exists, with the checks that it leaves out, and possible numbers.
 /// What it does not say is as the file of the workload says.
-fn whole_run(at: &mut At<'_, '_>, mut run: RunItem, find: Find<'_>) -> RunItem {
-    match find(&run.options.workload) {
-        Err(message) => at.error("workload", message),
-        Ok(workload) => {
-            if let Err(message) = workload.has_checks(&run.options.without) {
-                at.error("without", message);
-            }
-            if let Some(file) = workload.file {
-                run.options = run.options.or(&file.options, |key| at.has(key));
-            }
-        }
+fn whole_run(
+    at: &mut At<'_, '_>,
+    mut run: RunItem,
+    rules: Option<String>,
+    find: Find<'_>,
+) -> RunItem {
+    let mut workload = find(&run.options.workload)
+        .map_err(|error| at.error("workload", error))
+        .ok();
+    if let (Some(base), Some(rules)) = (workload, rules) {
+        // As a file of its own, so that a run directory has all that it was judged by.
+        let whole = load_workload(&base.options.workload, &format!("{}\n{rules}", base.text));
+        workload = whole
+            .map_err(|all| at.error("rule", all.errors[0].message.clone()))
+            .ok();
     }
-    if let Err(wrong) = run.options.check() {
-        let key = format!("`{}`:", wrong.key);
-        at.error(wrong.key, wrong.to_string().replace(&wrong.flag(), &key));
+    if let Some(Err(error)) = workload.map(|workload| workload.has_checks(&run.options.without)) {
+        at.error("without", error);
     }
+    if workload.is_some_and(|workload| workload.is_http()) {
+        at.error(
+            "workload",
+            "its programs speak HTTP: write kind = \"cluster\", and name it as `scenario`",
+        );
+    }
+    let defaults = workload.map(|workload| workload.options.clone());
+    run.options = run.options.read(at, &defaults.unwrap_or_default());
     run
 }

@@ -3,7 +3,6 @@
 use super::*;
 use crate::options::{Concurrency, Fault};
 use crate::registry::workload_by_name;
-use crate::workload_file;
 
 const HEAD: &str = "[suite]\nname = 's'\ntitle = 't'\n\n";
 
@@ -71,7 +70,7 @@ scenario = "quorum.toml"
 #[test]
 fn runs_of_a_workload_file_are_as_the_file_says_unless_the_item_says_otherwise() {
     let file = "[workload]\nmodel='counter'\nlevel='eventual'\n[options]\nnode_count=2\nrate=7\n";
-    let workload = workload_file::load("mine", file).expect("is right");
+    let workload = crate::load_workload("mine", file).expect("is right");
     let text = format!(
         "{HEAD}[[item]]\nid='a'\nkind='run'\nworkload='mine.toml'\nnode_count=5\nseeds=2\n"
     );
@@ -92,7 +91,7 @@ fn runs_of_a_workload_file_are_as_the_file_says_unless_the_item_says_otherwise()
 #[test]
 fn a_workload_without_a_suite_is_graded_by_its_checks() {
     let saga = workload_by_name("saga").expect("built in");
-    let suite = Suite::of("saga", saga);
+    let suite = Suite::of(saga);
     assert_eq!(
         (suite.items.len(), suite.max_points()),
         (saga.checks.len(), 100)
@@ -220,8 +219,11 @@ fn a_bad_regular_expression_and_bad_toml_are_quoted() {
     );
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].starts_with("line 11, column 1:"), "{found:?}");
-    assert!(found[0].contains("has \".*\" in `body.id`"), "{found:?}");
-    assert!(found[0].contains("leave the field out"), "{found:?}");
+    assert!(
+        found[0].contains("has \".*\", which is compared"),
+        "{found:?}"
+    );
+    assert!(found[0].contains("for any value"), "{found:?}");
     let found = errors("[[item]]\nid = \n");
     assert!(found[0].starts_with("line 6, column"), "{found:?}");
 }

@@ -36,6 +36,24 @@ pub struct FileError {
 }
 
 impl FileError {
+    /// An error of TOML itself, with how TOML writes what other languages write otherwise.
+    pub(super) fn of_syntax(text: &str, span: &Range<usize>, message: &str) -> Self {
+        let mut error = Self::at(text, span, message);
+        let has = |parts: &[&str]| parts.iter().any(|part| error.quoted.contains(part));
+        error.message += if has(&["“", "”", "„", "‘", "’"]) {
+            ". These are typographic quotes: write plain ones, \""
+        } else if has(&["\":"]) {
+            ". TOML writes { type = \"read\" }; JSON needs single quotes around it, '{\"type\": \"read\"}'"
+        } else if has(&["True", "False"]) {
+            ". TOML writes true and false"
+        } else if has(&["null", "None", "nil"]) {
+            ". TOML has no null: write the message as JSON in single quotes, '{\"value\": null}'"
+        } else {
+            ""
+        };
+        error
+    }
+
     /// An error at these bytes of a text.
     pub(super) fn at(text: &str, span: &Range<usize>, message: impl Into<String>) -> Self {
         let start = text.floor_char_boundary(span.start.min(text.len()));

@@ -1,9 +1,14 @@
 //! One expected line, and whether a line that was written is it.
 
+use std::collections::BTreeSet;
+
 use regex::Regex;
 use serde_json::Value;
 
-use super::contain;
+use crate::pattern::{Field, Known, Name, Pattern};
+
+/// Maximum number of ways in which one line is matched.
+const MAX_WAYS: usize = 1000;
 
 /// A line that must be on the program's stdout.
 #[derive(Debug, Clone)]
@@ -26,8 +31,9 @@ pub struct BadExpected {
 /// How a line is compared.
 #[derive(Debug, Clone)]
 pub(super) enum Form {
-    /// An object must be contained in the line, any other value must be equal to it.
-    Json(Value),
+    /// An object must be contained in the line, any other value must be equal to it. The
+    /// patterns are those without a `msg_id`, and with it.
+    Json(Value, Box<[Pattern; 2]>),
     /// The line must be this text; white space at its end does not count.
     Text,
     /// This must match somewhere in the line.
@@ -51,71 +57,146 @@ impl Actual {
 }
 
 impl Expected {
-    /// Reads an expected line.
-    ///
-    /// # Errors
-    /// When the line stands between slashes and is no regular expression.
-    pub fn parse(line: &str) -> Result<Self, BadExpected> {
-        let text = line.trim();
+    /// Reads an expected line; `is_literal` says which of its parts are no notation.
+    pub(super) fn parse(
+        line: &str,
+        is_literal: &dyn Fn(&Value) -> bool,
+    ) -> Result<Self, BadExpected> {
+        let text = line.trim().to_owned();
         let between_slashes = text.strip_prefix('/').and_then(|t| t.strip_suffix('/'));
         let form = if let Some(pattern) = between_slashes {
-            Form::Pattern(Regex::new(pattern).map_err(|e| bad_pattern(text, &e))?)
+            Form::Pattern(Regex::new(pattern).map_err(|e| bad_pattern(&text, &e))?)
+        } else if let Ok(value) = serde_json::from_str::<Value>(&text) {
+            let pattern = |value| {
+                let bad = |error| BadExpected {
+                    line: text.clone(),
+                    reason: format!("has a mistake: {error}"),
+                };
+                Pattern::parse_except(value, is_literal).map_err(bad)
+            };
+            // Programs number their messages as they like.
+            let mut unnumbered = value.clone();
+            let body = if value.get("body").is_some() {
+                &mut unnumbered["body"]
+            } else {
+                &mut unnumbered
+            };
+            if let Value::Object(body) = body {
+                body.retain(|name, value| name != "msg_id" || !is_literal(value));
+            }
+            let patterns = Box::new([pattern(&unnumbered)?, pattern(&value)?]);
+            Form::Json(value, patterns)
         } else {
-            serde_json::from_str(text).map_or(Form::Text, Form::Json)
+            Form::Text
         };
-        Ok(Self {
-            text: text.to_owned(),
-            form,
-        })
+        Ok(Self { text, form })
     }
 
-    /// Values are compared as they stand, so one that looks like a placeholder is a mistake, unless
-    /// the program gets it to send it back.
-    ///
-    /// # Errors
-    /// When there is one.
-    pub(super) fn refuse_placeholders(&self, input: &[String]) -> Result<(), BadExpected> {
-        let Form::Json(value) = &self.form else {
-            return Ok(());
+    /// What it compares with must be `bound` before it. A placeholder that is no notation is a
+    /// mistake, unless the program gets it to send it back.
+    pub(super) fn check(
+        self,
+        input: &[String],
+        bound: &mut BTreeSet<Name>,
+    ) -> Result<Self, BadExpected> {
+        let Form::Json(_, patterns) = &self.form else {
+            return Ok(self);
         };
-        let fields = contain::fields(value, value, true);
-        let mut found = fields
-            .iter()
-            .filter_map(|field| Some((&field.path, placeholder(field.expected)?)));
-        let Some((path, text)) =
-            found.find(|(_, text)| !input.iter().any(|line| line.contains(text)))
-        else {
-            return Ok(());
-        };
-        Err(BadExpected {
-            line: self.text.clone(),
-            reason: format!(
-                "has {text:?} in `{path}`, and values are compared as they stand: if any value is \
-                 right there, leave the field out"
-            ),
-        })
+        let free = patterns[1].free_operand(bound);
+        let mut reason =
+            free.map(|name| format!("compares with `{name}`, which no line before it takes"));
+        patterns[1].visit(&mut |part| {
+            if let Pattern::Is(value) = part
+                && let Some(text) = placeholder(value)
+                && !input.iter().any(|line| line.contains(text))
+            {
+                reason = Some(format!(
+                    "has {text:?}, which is compared as it stands: write \"{{_}}\" for any value, or \
+                     \"{{_: /regex/}}\""
+                ));
+            }
+        });
+        match reason {
+            Some(reason) => Err(BadExpected {
+                line: self.text,
+                reason,
+            }),
+            None => Ok(self),
+        }
+    }
+
+    /// The line as it is written, if it is JSON.
+    pub(super) fn json(&self) -> Option<&Value> {
+        match &self.form {
+            Form::Json(value, _) => Some(value),
+            _ => None,
+        }
+    }
+
+    pub(super) fn variables(&self) -> BTreeSet<Name> {
+        match &self.form {
+            Form::Json(_, patterns) => patterns[1].variables(),
+            _ => BTreeSet::new(),
+        }
     }
 
     /// Whether this is the answer to `init`.
     #[must_use]
     pub fn is_init_ok(&self) -> bool {
-        let Form::Json(value) = &self.form else {
-            return false;
-        };
-        body_of(value).get("type").and_then(Value::as_str) == Some("init_ok")
+        self.json()
+            .is_some_and(|value| body_of(value)["type"] == "init_ok")
     }
 
     /// Whether the line is found by its destination and the request that it answers, in any order.
     pub(super) fn is_keyed(&self) -> bool {
-        matches!(&self.form, Form::Json(value) if reply_key(value).is_some())
+        self.json().and_then(reply_key).is_some()
     }
 
-    pub(super) fn fits(&self, actual: &Actual, strict: bool) -> bool {
-        match (&self.form, &actual.json) {
-            (Form::Json(value), Some(json)) => contain::contains(value, json, strict),
-            (Form::Json(_), None) => false,
-            (Form::Text, _) => self.text == actual.text.trim_start(),
-            (Form::Pattern(pattern), _) => pattern.is_match(&actual.text),
+    /// Its pattern, and what that is compared with. A body without an envelope is looked for in the
+    /// body of a message.
+    fn pair<'a>(&self, actual: &'a Actual, strict: bool) -> Option<(&Pattern, &'a Value)> {
+        let (Form::Json(value, patterns), Some(json)) = (&self.form, &actual.json) else {
+            return None;
+        };
+        let is_bare = ["src", "dest", "body"].map(|field| value.get(field)) == [None; 3];
+        let body = json
+            .get("body")
+            .filter(|body| body.is_object() && is_bare && json.get("dest").is_some());
+        Some((&patterns[usize::from(strict)], body.unwrap_or(json)))
+    }
+
+    pub(super) fn fits(&self, actual: &Actual, strict: bool, known: &Known) -> bool {
+        match &self.form {
+            Form::Json(..) => self
+                .pair(actual, strict)
+                .is_some_and(|(pattern, json)| pattern.fits(json, known)),
+            Form::Text => self.text == actual.text.trim_start(),
+            Form::Pattern(pattern) => pattern.is_match(&actual.text),
+        }
+    }
+
+    /// The values that a line can give its variables.
+    pub(super) fn ways(&self, actual: &Actual, strict: bool, known: &Known) -> Vec<Known> {
+        let mut ways = Vec::new();
+        if let Some((pattern, json)) = self.pair(actual, strict) {
+            pattern.search(json, &mut known.clone(), &mut |found| {
+                ways.push(found.clone().into_known());
+                ways.len() == MAX_WAYS
+            });
+        }
+        ways
+    }
+
+    /// Compares a line field by field, or as a whole where one of them is no JSON.
+    pub(super) fn compare(&self, actual: &Actual, strict: bool, known: &Known) -> Vec<Field> {
+        match self.pair(actual, strict) {
+            Some((pattern, json)) => pattern.compare(json, known),
+            None => vec![Field {
+                path: String::new(),
+                expected: self.text.clone(),
+                got: Some(actual.text.clone()),
+                fits: self.fits(actual, strict, known),
+            }],
         }
     }
 }

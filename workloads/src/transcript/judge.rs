@@ -3,12 +3,17 @@
 use checker::Verdict;
 use serde::Serialize;
 
-use super::Case;
 use super::assign::{Wanted, assign};
-use super::contain::{self, Difference};
-use super::expected::{Actual, Expected, Form};
+use super::difference::{Difference, differences};
+use super::expected::{Actual, Expected};
 use super::nearest::nearest;
 use super::second;
+use super::variables::{first_values, solve};
+use super::{Case, Counted};
+use crate::pattern::{Field, Known};
+
+/// Maximum number of characters that are quoted of a line.
+const QUOTED: usize = 120;
 
 /// How a case ended, as far as its output tells.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -23,6 +28,8 @@ pub struct TranscriptResult {
     pub matched: usize,
     /// The expected lines that did not come.
     pub missing: Vec<Mismatch>,
+    /// Whether all has come that must come, so that waiting can only make it worse.
+    pub is_complete: bool,
 }
 
 /// An expected line that did not come.
@@ -36,6 +43,8 @@ pub struct Mismatch {
     pub nearest: Option<Nearest>,
     /// In which fields the nearest line differs.
     pub differences: Vec<Difference>,
+    #[serde(skip)]
+    pub(super) fields: Vec<Field>,
 }
 
 /// A line that the program wrote.
@@ -52,37 +61,65 @@ impl Case {
     #[must_use]
     pub fn judge<S: AsRef<str>>(&self, output: &[S]) -> TranscriptResult {
         let lines: Vec<Actual> = output.iter().map(|l| Actual::new(l.as_ref())).collect();
-        let wanted: Vec<Wanted> = self
-            .expected
-            .iter()
-            .map(|expected| Wanted {
-                keyed: expected.is_keyed() && !self.strict,
-                fits: (0..lines.len())
-                    .filter(|line| expected.fits(&lines[*line], self.strict))
-                    .collect(),
-            })
-            .collect();
-        let assigned = assign(&wanted, lines.len());
-        let missing = self.missing(&lines, &assigned);
-        let second = second::answer(self, &lines);
-        let verdict = if missing.is_empty() && second.is_none() {
-            Verdict::Valid
-        } else {
-            Verdict::Invalid
+        let accepted = |known: &Known| !self.assign(&lines, known).contains(&None);
+        let first = first_values(&self.expected, &lines, self.strict);
+        let solved = match accepted(&first) {
+            true => Ok(None),
+            false => solve(&self.expected, &lines, self.strict, accepted),
         };
-        let mut notes = vec![self.note(&missing, lines.len())];
-        notes.extend(second);
-        notes.retain(|note| !note.is_empty());
+        let is_undecided = solved.is_err();
+        let known = solved.ok().flatten().unwrap_or(first);
+        let missing = self.missing(&lines, &self.assign(&lines, &known), &known);
+        let mut wrong: Vec<String> = second::answer(self, &lines).into_iter().collect();
+        let mut is_complete = missing.is_empty();
+        for counted in &self.counted {
+            let found = (1..)
+                .zip(&lines)
+                .filter(|(_, line)| counted.line.fits(line, self.strict, &known));
+            let found: Vec<(usize, &Actual)> = found.collect();
+            is_complete &= found.len() >= *counted.times.start();
+            wrong.extend(miscounted(counted, &found));
+        }
+        let (verdict, note) = match (wrong.is_empty(), missing.is_empty()) {
+            _ if is_undecided => (
+                Verdict::Unknown,
+                "too many lines fit the variables of this case to try them all".to_owned(),
+            ),
+            (true, true) => (Verdict::Valid, self.note(&missing, lines.len())),
+            _ => (Verdict::Invalid, self.note(&missing, lines.len())),
+        };
+        let notes: Vec<String> = [note]
+            .into_iter()
+            .chain(wrong)
+            .filter(|note| !note.is_empty())
+            .collect();
         TranscriptResult {
             verdict,
             weak: self.weakness().is_some(),
             note: notes.join("; "),
             matched: self.expected.len() - missing.len(),
             missing,
+            is_complete: is_complete || is_undecided,
         }
     }
 
-    fn missing(&self, lines: &[Actual], assigned: &[Option<usize>]) -> Vec<Mismatch> {
+    /// For each expected line the written line that stands for it.
+    fn assign(&self, lines: &[Actual], known: &Known) -> Vec<Option<usize>> {
+        let wanted = self.expected.iter().map(|expected| Wanted {
+            keyed: self.any_order || expected.is_keyed() && !self.strict,
+            fits: (0..lines.len())
+                .filter(|line| expected.fits(&lines[*line], self.strict, known))
+                .collect(),
+        });
+        assign(&wanted.collect::<Vec<_>>(), lines.len())
+    }
+
+    fn missing(
+        &self,
+        lines: &[Actual],
+        assigned: &[Option<usize>],
+        known: &Known,
+    ) -> Vec<Mismatch> {
         let absent: Vec<usize> = (0..assigned.len())
             .filter(|i| assigned[*i].is_none())
             .collect();
@@ -98,16 +135,15 @@ impl Case {
         absent
             .iter()
             .zip(near)
-            .map(|(i, near)| self.mismatch(*i, near.map(|line| (line, &lines[line]))))
+            .map(|(i, near)| self.mismatch(*i, near.map(|line| (line, &lines[line])), known))
             .collect()
     }
 
-    fn mismatch(&self, index: usize, near: Option<(usize, &Actual)>) -> Mismatch {
+    fn mismatch(&self, index: usize, near: Option<(usize, &Actual)>, known: &Known) -> Mismatch {
         let expected = &self.expected[index];
-        let differences = match near {
-            Some((_, actual)) => self.differences(expected, actual),
-            None => Vec::new(),
-        };
+        let fields = near
+            .map(|(_, actual)| expected.compare(actual, self.strict, known))
+            .unwrap_or_default();
         Mismatch {
             line: index + 1,
             expected: expected.text.clone(),
@@ -115,27 +151,15 @@ impl Case {
                 line: line + 1,
                 text: actual.text.clone(),
             }),
-            differences,
-        }
-    }
-
-    /// In what a line differs. A line that fits and yet stands for nothing came out of order.
-    fn differences(&self, expected: &Expected, actual: &Actual) -> Vec<Difference> {
-        match (&expected.form, &actual.json) {
-            (Form::Json(wanted), Some(json)) => contain::differences(wanted, json, self.strict),
-            _ if expected.fits(actual, self.strict) => Vec::new(),
-            _ => vec![Difference {
-                path: String::new(),
-                expected: expected.text.clone(),
-                got: Some(actual.text.clone()),
-            }],
+            differences: differences(&fields),
+            fields,
         }
     }
 
     fn note(&self, missing: &[Mismatch], lines: usize) -> String {
         let count = self.expected.len();
         let Some(first) = missing.first() else {
-            return self.weakness().unwrap_or_default().to_owned();
+            return self.weakness().unwrap_or_default();
         };
         if lines == 0 {
             return "the program wrote nothing to stdout".to_owned();
@@ -155,6 +179,32 @@ impl Case {
             more => format!("{what} ({} more missing)", more - 1),
         }
     }
+}
+
+/// What is wrong with the number of these lines, each with its number.
+fn miscounted(Counted { line, times }: &Counted, found: &[(usize, &Actual)]) -> Option<String> {
+    let wanted = match (*times.start(), *times.end()) {
+        _ if times.contains(&found.len()) => return None,
+        (_, 0) => {
+            let (number, text) = (
+                found[0].0,
+                found[0].1.text.chars().take(QUOTED).collect::<String>(),
+            );
+            return Some(format!(
+                "line {number} of stdout, `{text}`, must not come: it fits {}",
+                line.text
+            ));
+        }
+        (1, 1) => "one line".to_owned(),
+        (least, usize::MAX) => format!("{least} or more lines"),
+        (least, most) if least == most => format!("{least} lines"),
+        (least, most) => format!("{least} to {most} lines"),
+    };
+    Some(format!(
+        "expected {wanted} such as {}, got {}",
+        line.text,
+        found.len()
+    ))
 }
 
 #[cfg(test)]

@@ -1,9 +1,11 @@
 //! Which line was probably meant where an expected line did not come.
 
+use protocol::number::same;
 use serde_json::Value;
 
-use super::contain;
+use super::difference::differences;
 use super::expected::{Actual, Expected, Form, body_of, reply_key};
+use crate::pattern::Known;
 
 /// Maximum number of lines that are compared: a program that writes more has another problem.
 const MOST_LINES: usize = 500;
@@ -37,19 +39,18 @@ pub(super) fn nearest(
 /// in so many fields. Nothing for a line that is certainly something else.
 fn distance(expected: &Expected, actual: &Actual, strict: bool) -> Option<(bool, bool, usize)> {
     match (&expected.form, &actual.json) {
-        (Form::Json(wanted), Some(json)) => {
-            let differences = contain::differences(wanted, json, strict).len();
+        (Form::Json(wanted, _), Some(json)) => {
+            let differences =
+                differences(&expected.compare(actual, strict, &Known::default())).len();
             let kind = |value| body_of(value).get("type").and_then(Value::as_str);
             let other_type = kind(wanted) != kind(json);
             let other_request = match (reply_key(wanted), reply_key(json)) {
-                (Some(a), Some(b)) => {
-                    !contain::contains(a.0, b.0, true) || !contain::contains(a.1, b.1, true)
-                }
+                (Some(a), Some(b)) => !same(a.0, b.0) || !same(a.1, b.1),
                 _ => false,
             };
             (!other_request || !other_type).then_some((other_request, other_type, differences))
         }
-        (Form::Json(_), None) => Some((true, true, usize::MAX)),
+        (Form::Json(..), None) => Some((true, true, usize::MAX)),
         (Form::Text | Form::Pattern(_), json) => {
             let alike = strsim::normalized_levenshtein(&expected.text, &clipped(&actual.text));
             // Between 0 and 1000, so the conversion is exact.

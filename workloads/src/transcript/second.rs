@@ -6,7 +6,8 @@ use checker::canonical;
 use serde_json::Value;
 
 use super::Case;
-use super::expected::{Actual, Form, body_of};
+use super::expected::{Actual, body_of};
+use crate::pattern::Known;
 
 /// So much of an answer is quoted.
 const QUOTED: usize = 80;
@@ -19,7 +20,17 @@ type Key = (Option<String>, String);
 pub(super) fn answer(case: &Case, lines: &[Actual]) -> Option<String> {
     let mut answers: BTreeMap<Key, Vec<usize>> = BTreeMap::new();
     for (line, actual) in lines.iter().enumerate() {
-        if let Some(key) = actual.json.as_ref().and_then(answered) {
+        // A case that counts the answers to a request says itself how many there are.
+        let mut counted = case.counted.iter().map(|one| &one.line);
+        let is_counted = counted.any(|one| {
+            one.json().and_then(answered).is_some() && one.fits(actual, false, &Known::default())
+        });
+        if let Some(key) = actual
+            .json
+            .as_ref()
+            .and_then(answered)
+            .filter(|_| !is_counted)
+        {
             answers.entry(key).or_default().push(line);
         }
     }
@@ -28,10 +39,10 @@ pub(super) fn answer(case: &Case, lines: &[Actual]) -> Option<String> {
         key(&value, "src", "msg_id")
     });
     let requests: Vec<Key> = requests.collect();
-    let expected = case.expected.iter().filter_map(|line| match &line.form {
-        Form::Json(value) => answered(value),
-        _ => None,
-    });
+    let expected = case
+        .expected
+        .iter()
+        .filter_map(|line| answered(line.json()?));
     let expected: Vec<Key> = expected.collect();
     let count = |keys: &[Key], answer: &Key| keys.iter().filter(|key| is_same(key, answer)).count();
     let second = |(key, lines): (&Key, &Vec<usize>)| {

@@ -1,27 +1,25 @@
 //! An expected line beside the line that came nearest, for a terminal.
 
-use serde_json::Value;
-
-use super::contain;
 use super::judge::{Mismatch, TranscriptResult};
+use crate::pattern::Field;
 
 const GAP: usize = 2;
 
 /// What is missing, each expected line beside the nearest one, field by field, in lines of at most
 /// `width` columns. Fields that differ are marked with `!`.
 #[must_use]
-pub fn side_by_side(result: &TranscriptResult, strict: bool, width: usize) -> Vec<String> {
+pub fn side_by_side(result: &TranscriptResult, width: usize) -> Vec<String> {
     let mut lines = Vec::new();
     for mismatch in &result.missing {
         if !lines.is_empty() {
             lines.push(String::new());
         }
-        lines.extend(one(mismatch, strict, width.max(40)));
+        lines.extend(one(mismatch, width.max(40)));
     }
     lines
 }
 
-fn one(mismatch: &Mismatch, strict: bool, width: usize) -> Vec<String> {
+fn one(mismatch: &Mismatch, width: usize) -> Vec<String> {
     let head = format!("expected line {}", mismatch.line);
     let Some(near) = &mismatch.nearest else {
         let mut lines = vec![format!("{head} (no other line came that could be it):")];
@@ -29,11 +27,7 @@ fn one(mismatch: &Mismatch, strict: bool, width: usize) -> Vec<String> {
         return lines;
     };
     let came = format!("line {} of stdout", near.line);
-    let json = |text| serde_json::from_str::<Value>(text).ok();
-    let rows = match (json(&mismatch.expected), json(&near.text)) {
-        (Some(expected), Some(actual)) => field_rows(&expected, &actual, strict),
-        _ => vec![["!".to_owned(), mismatch.expected.clone(), near.text.clone()]],
-    };
+    let rows = field_rows(&mismatch.fields);
     let mut lines = columns(&["".to_owned(), head, came], &rows, width);
     if mismatch.differences.is_empty() {
         lines.push("  the line is right, but came out of order".to_owned());
@@ -44,15 +38,15 @@ fn one(mismatch: &Mismatch, strict: bool, width: usize) -> Vec<String> {
 }
 
 /// One row a field: its path with a mark, what was expected, what was there.
-fn field_rows(expected: &Value, actual: &Value, strict: bool) -> Vec<[String; 3]> {
-    contain::fields(expected, actual, strict)
+fn field_rows(fields: &[Field]) -> Vec<[String; 3]> {
+    fields
         .iter()
         .map(|field| {
-            let mark = if field.same { ' ' } else { '!' };
-            let got = field.got.map_or("(missing)".to_owned(), Value::to_string);
+            let mark = if field.fits { ' ' } else { '!' };
+            let got = field.got.clone().unwrap_or("(missing)".to_owned());
             [
                 format!("{mark} {}", field.path),
-                field.expected.to_string(),
+                field.expected.clone(),
                 got,
             ]
         })
@@ -121,7 +115,7 @@ mod tests {
         let case = Case::parse("", expected).expect("a case");
         let actual = expected.replace(":5}", ":3}");
         let result = case.judge(&[actual]);
-        let shown = side_by_side(&result, false, 80).join("\n");
+        let shown = side_by_side(&result, 80).join("\n");
         assert_eq!(
             shown,
             r#"                    expected line 1                line 1 of stdout
@@ -145,7 +139,7 @@ mod tests {
             "\u{1b}[31mnot ready".to_owned(),
         ];
         for width in [80, 60, 10] {
-            let lines = side_by_side(&case.judge(&actual), false, width);
+            let lines = side_by_side(&case.judge(&actual), width);
             assert!(lines.iter().all(|l| l.chars().count() <= width.max(40)));
             assert!(lines.iter().all(|l| !l.contains('\u{1b}')));
         }
@@ -154,7 +148,7 @@ mod tests {
     #[test]
     fn a_line_that_never_came_is_quoted() {
         let case = Case::parse("", "ready").expect("a case");
-        let lines = side_by_side(&case.judge::<&str>(&[]), false, 80);
+        let lines = side_by_side(&case.judge::<&str>(&[]), 80);
         assert_eq!(
             lines,
             [

@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use super::clocks::Clocks;
 use super::keys::{KeyState, Keys, is_shared};
 use super::wire::{Sibling, says_rejected};
+use crate::generator::{Answer, ClientView, Generator, Op, Setup, understand};
 use crate::random::{Seed, Stream};
 use crate::rounds::{ClientQueues, Rounds};
 use crate::values::Values;
-use crate::workload::{Answer, ClientView, Generator, Op, Setup, understand};
 
 /// See the module.
 pub(super) struct Clients {

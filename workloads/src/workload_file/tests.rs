@@ -1,13 +1,15 @@
 //! Files as people write them, and what they are told.
 
-use checker::{Level, ModelKind};
+use checker::{Guarantee, Level, ModelKind};
 use serde_json::json;
 
 use super::*;
+use crate::registry::{load_workload, workload_by_name, workload_names};
+use crate::workload::Judge;
 
 /// The errors of a file, without the quoted lines.
 fn errors(text: &str) -> Vec<String> {
-    let errors = read::read(text)
+    let errors = load_workload("my.toml", text)
         .err()
         .map_or_else(Vec::new, |errors| errors.errors);
     errors.into_iter().map(|error| error.message).collect()
@@ -18,36 +20,35 @@ const COUNTER: &str = "[workload]\nmodel = 'counter'\nlevel = 'eventual'\n";
 
 #[test]
 fn three_lines_are_a_workload_of_maelstrom() {
-    let workload = load("lin-kv", KV).expect("a workload");
-    assert_eq!(workload.required, ["cas", "read", "write"]);
-    let messages: Vec<String> = workload.rpcs.iter().map(RpcDef::example_request).collect();
+    let workload = load_workload("kv.toml", KV).expect("a workload");
+    let messages: Vec<String> = workload.rpcs().into_iter().map(|rpc| rpc.request).collect();
     assert_eq!(
         messages,
         [
-            r#"{"from":17,"key":"a","msg_id":1,"to":4,"type":"cas"}"#,
-            r#"{"key":"a","msg_id":1,"type":"read"}"#,
-            r#"{"key":"a","msg_id":1,"type":"write","value":17}"#,
+            r#"{"type":"read","msg_id":1,"key":"a"}"#,
+            r#"{"type":"write","msg_id":1,"key":"a","value":17}"#,
+            r#"{"type":"cas","msg_id":1,"from":17,"key":"a","to":4}"#,
         ]
     );
     let check = &workload.checks[0];
     assert_eq!((check.name, check.doc), ("kv", "The kv is linearizable."));
-    let Judge::File(FileCheck::Guarantee { guarantee, .. }) = check.judge else {
+    let Judge::Guarantee(what) = &check.judge else {
         panic!("a guarantee");
     };
     let expected = Guarantee {
         model: ModelKind::Kv,
         level: Level::Linearizable,
     };
-    assert_eq!(*guarantee, expected);
+    assert_eq!(what.guarantee, expected);
 }
 
 #[test]
 fn every_model_of_files_can_be_named_in_three_lines() {
     for model in ModelKind::ALL
         .into_iter()
-        .filter(|model| !functions::functions(*model).is_empty())
+        .filter(|model| ![ModelKind::Deque, ModelKind::ReentrantMutex].contains(model))
     {
-        let level = Guarantee::levels(model)[0].word();
+        let level = Guarantee::levels(model).last().expect("a level").word();
         let text = format!(
             "[workload]\nmodel = '{}'\nlevel = '{level}'\n",
             model.word()
@@ -63,7 +64,7 @@ fn mistakes_are_told_with_what_to_write() {
         (KV.replace("'kv'", "'key-value'"), "unknown model `key-value`"),
         (COUNTER.replace("level = 'eventual'\n", ""), "what does the counter promise? Write level"),
         (KV.replace("'kv'", "'fifo-queue'").replace("linearizable", "eventual"), "unknown level of a fifo-queue"),
-        (KV.replace("'kv'", "'lww-register'"), "must remember more than a file can say"),
+        (KV.replace("'kv'", "'lww-register'"), "unknown level of a lww-register"),
         (format!("{KV}[op.get]\n[op.write]\n"), "or write model = \"none\""),
         (format!("{COUNTER}[op.add]\n"), "nothing is ever read"),
         (format!("{KV}[op.read]\nok = {{ type = 'read_ok' }}\n"), "where in the answer does the value stand?"),
@@ -73,7 +74,7 @@ fn mistakes_are_told_with_what_to_write() {
         ),
         (
             format!("{KV}[op.read]\ninvoke = {{ type = 'read', key = '{{key}}', session = '{{session}}' }}\n"),
-            "nobody says what {session} is",
+            "nothing says what {session} is",
         ),
         (
             format!("{COUNTER}[op.read]\n[op.increment]\nf = 'add'\ninvoke = {{ type = 'increment' }}\n"),
@@ -95,8 +96,90 @@ fn mistakes_are_told_with_what_to_write() {
         ("[op.echo]\n[rule.leader]\nwhen = { type = 'lead' }\none = 'src'\n".to_owned(), "write \"{src}\" for what"),
         ("[op.echo]\n[rule.x]\nwhen = { type = 'a' }\nneeds = { type = 'b' }\nby = 'most'\n".to_owned(), "expected \"majority\", \"all\""),
         (String::new(), "nothing is asked: name a model"),
-        ("[op.get]\ninvoke = { path = '/x' }\n".to_owned(), "are tested by scenarios"),
     ];
+    assert_told(&cases);
+}
+
+#[test]
+fn what_would_go_wrong_in_silence_is_told() {
+    let rule = "[op.a]\n[rule.r]\nwhen = { type = 'a', x = '{x}' }\n";
+    assert_told(&[
+        (
+            "[op.get]\ninvoke = { method = 'GET', path = '/x' }".to_owned(),
+            "a store over HTTP has",
+        ),
+        (
+            "[op.a]\ninvoke = { \"type\": \"a\" }".to_owned(),
+            "JSON needs single quotes",
+        ),
+        (
+            "[op.a]\ninvoke = { type = “a” }".to_owned(),
+            "typographic quotes",
+        ),
+        ("[op.a]\nok = { done = True }".to_owned(), "true and false"),
+        (
+            "[op.a]\nok = { value = null }".to_owned(),
+            "TOML has no null",
+        ),
+        ("[op.a]\nresend = 30".to_owned(), "from 0 to 1"),
+        (
+            "[op.a]\nafter = 'b'\n[op.b]\nafter = 'a'".to_owned(),
+            "follows itself",
+        ),
+        ("[op.a]\ninvoke = { type = 7 }".to_owned(), "needs a `type`"),
+        (
+            "[op.a]\ninvoke = { type = 'a', n = '{n: 1..9}' }".to_owned(),
+            "this is sent",
+        ),
+        (
+            "[op.a]\nok = { n = '{n: > m}' }".to_owned(),
+            "`m` has no value",
+        ),
+        (
+            "[op.a]\nok = { in_reply_to = 1 }".to_owned(),
+            "leave them out",
+        ),
+        (
+            "[op.a]\ndraw.n = 'int'".to_owned(),
+            "the request has no \"{n}\"",
+        ),
+        (
+            KV.replace("'kv'", "'mutex'") + "[op.acquire]",
+            "write an [op.release]",
+        ),
+        (
+            format!("{KV}[op.write]\n[op.read]\ninvoke = {{ type = 'get' }}"),
+            "different objects",
+        ),
+        (
+            format!("{rule}one = '{{x}}'\nwithin_s = 1"),
+            "`within_s` means nothing beside `one`",
+        ),
+        (
+            format!("{rule}at_most = 1\nper = '{{x}}'\nminus = {{ type = 'b' }}"),
+            "`minus` takes no x",
+        ),
+        (
+            "[workload]\nextends = 'echo'\n[op.a]".to_owned(),
+            "`op` comes from echo",
+        ),
+        (
+            "[workload]\nextends = 'ecko'".to_owned(),
+            "did you mean echo",
+        ),
+        (
+            "[op.a]\n[bug.b]\nfails = 'c'".to_owned(),
+            "unknown check `c`",
+        ),
+    ]);
+}
+
+#[test]
+fn a_table_in_braces_may_have_several_lines() {
+    assert_eq!(errors("[op.a]\ninvoke = {\n  type = 'a',\n}"), [""; 0]);
+}
+
+fn assert_told(cases: &[(String, &str)]) {
     let untold = cases.iter().filter_map(|(text, expected)| {
         let errors = errors(text);
         let is_told = errors.iter().any(|error| error.contains(expected));
@@ -110,25 +193,23 @@ fn mistakes_are_told_with_what_to_write() {
 fn what_a_file_does_not_say_follows_from_its_operation() {
     let text = "[op.vote]\ninvoke = { type = 'vote', term = '{term}' }\nok = { granted = '{granted}' }\n\
                 draw.term = 'count'\n";
-    let workload = load("vote", text).expect("a workload");
-    let rpc = &workload.rpcs[0];
+    let workload = load_workload("vote.toml", text).expect("a workload");
+    let rpc = &workload.rpcs()[0];
+    assert_eq!(rpc.request, r#"{"type":"vote","msg_id":1,"term":1}"#);
     assert_eq!(
-        rpc.example_request(),
-        r#"{"msg_id":1,"term":1,"type":"vote"}"#
-    );
-    assert_eq!(
-        rpc.example_reply(),
-        r#"{"granted":3,"in_reply_to":1,"type":"vote_ok"}"#
+        rpc.replies[0].1,
+        r#"{"type":"vote_ok","in_reply_to":1,"granted":"{granted}"}"#
     );
     assert!(workload.checks.is_empty());
-    let file = workload.file.expect("a file");
-    assert_eq!(file.init.fill(&Bindings::new()), json!(null));
 }
 
 #[test]
 fn exercises_are_what_the_schema_allows() {
     let validator = jsonschema::validator_for(&schema()).expect("a schema");
-    for (name, text) in crate::registry::EXERCISES {
+    for name in workload_names() {
+        let text = workload_by_name(name)
+            .unwrap_or_else(|error| panic!("{name}: {error}"))
+            .text;
         let file: Value = toml::from_str(text).expect("TOML");
         let errors: Vec<String> = validator
             .iter_errors(&file)

@@ -29,7 +29,9 @@ impl Written {
             ModelKind::Stack => containers(Discipline::Last),
             ModelKind::PriorityQueue => containers(Discipline::Greatest),
             // Only reads need the whole set; without, every element is judged by itself.
-            ModelKind::Set if history.functions.iter().any(|name| **name == *"read") => {
+            ModelKind::Set | ModelKind::OrSet
+                if history.functions.iter().any(|name| **name == *"read") =>
+            {
                 self.by(history, WholeSets::default())
             }
             ModelKind::Set | ModelKind::OrSet => self.by(history, Sets::default()),

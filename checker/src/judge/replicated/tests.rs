@@ -101,13 +101,14 @@ fn anomalies_are_told_from_what_replication_allows() {
             Some("lost-write"),
         ),
     ] {
-        assert_eq!(
-            anomaly(model, ops, [end.clone(), end]).as_deref(),
-            expected,
-            "{ops}"
-        );
+        let found = anomaly(model, ops, [end.clone(), end]);
+        assert_eq!(found.as_deref(), expected, "{ops}");
     }
-    let digests = anomaly(Register, "n0 read 7", [json!(8), json!(9)]);
+}
+
+#[test]
+fn digests_must_agree() {
+    let digests = anomaly(ModelKind::Register, "n0 read 7", [json!(8), json!(9)]);
     assert_eq!(digests.as_deref(), Some("diverged"));
 }
 
@@ -141,7 +142,9 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(3000))]
 
     #[test]
-    fn observed_remove_sets_pass(steps in prop::collection::vec((0..2usize, 0..4u8, 0..2i64), 0..14)) {
+    fn observed_remove_sets_pass(
+        steps in prop::collection::vec((0..2usize, 0..4u8, 0..2i64), 0..14),
+    ) {
         let mut history = TestHistory::new();
         // By node: the tagged adds and the tombstones.
         let mut states: [[BTreeSet<(i64, usize)>; 2]; 2] = Default::default();
@@ -202,8 +205,14 @@ proptest! {
         }
         let (history, own, budget) = (history.into_history(), OwnUpdates::Finally, &Budget::AMPLE);
         let (model, defined) = match has_clocks {
-            true => (ModelKind::MvRegister, judge_own(&MultiValues::default(), own, &history, budget)),
-            false => (ModelKind::LwwRegister, judge_own(&LastWriters::default(), own, &history, budget)),
+            true => (
+                ModelKind::MvRegister,
+                judge_own(&MultiValues::default(), own, &history, budget),
+            ),
+            false => (
+                ModelKind::LwwRegister,
+                judge_own(&LastWriters::default(), own, &history, budget),
+            ),
         };
         let ruled = super::register::judge(&history, model, Settings::default().initial);
         prop_assert_eq!(ruled.map(|j| j.verdict()), defined.map(|j| j.verdict()));

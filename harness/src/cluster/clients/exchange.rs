@@ -71,13 +71,13 @@ fn text(port: u16, request: &HttpRequest) -> String {
     let HttpRequest {
         method,
         path,
-        content_type,
+        headers,
         body,
     } = request;
     let mut text = format!("{method} {path} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\n");
-    if let Some(content_type) = content_type {
+    for (name, value) in headers {
         // Writing to a text cannot fail.
-        let _ = write!(text, "Content-Type: {content_type}\r\n");
+        let _ = write!(text, "{name}: {value}\r\n");
     }
     if !body.is_empty() || method != "GET" {
         let _ = write!(text, "Content-Length: {}\r\n", body.len());
@@ -94,7 +94,7 @@ mod tests {
         HttpRequest {
             method: "PUT".to_owned(),
             path: "/kv/k".to_owned(),
-            content_type: Some("text/plain"),
+            headers: vec![("Content-Type".to_owned(), "text/plain".to_owned())],
             body: "value".to_owned(),
         }
     }

@@ -1,0 +1,36 @@
+#!/usr/bin/env python3
+"""A queue whose jobs come again until they are acknowledged."""
+import time
+
+import node
+
+visible_s = {}      # by job: from when on it is handed out
+
+
+@node.on
+def enqueue(message):
+    visible_s[message["body"]["job"]] = 0
+    node.reply(message)
+
+
+@node.on
+def receive(message):
+    now_s = time.monotonic()
+    job = next((job for job in visible_s if visible_s[job] <= now_s), None)
+    if job is not None:
+        hidden_ms = {"at-most-once": 1e12, "not-hidden": 0}.get(node.bug, node.settings["hidden_ms"])
+        visible_s[job] = now_s + hidden_ms / 1000
+    node.reply(message, job=job)
+
+
+@node.on
+def ack(message):
+    job = message["body"]["job"]
+    if job not in visible_s:
+        return node.reply(message, type="error", code=20, text="no such job")
+    if node.bug != "keeps-acked":
+        del visible_s[job]
+    node.reply(message, job=job)
+
+
+node.run()
