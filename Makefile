@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build test check fmt lint deny docs demo zoo exact fuzz nightly mutants bench e2e
+.PHONY: help setup build dist slurm test check fmt lint deny docs demo zoo exact fuzz nightly mutants bench e2e
 
 CARGO ?= cargo
 # A fixed version, so that a new release of the tool cannot break an old commit.
@@ -25,19 +25,31 @@ E2E := $(filter-out generated_docs tidy zoo,$(basename $(notdir $(wildcard harne
 help: ## List these targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-7s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-setup: ## Install what the tests use (python3, node, go, ruby, a C compiler), or say what is missing
+setup: ## Install what the tests use (python3, node, go, ruby, chromium, cc), or say what is missing
 	@.ci/setup
 
-build: setup ## Build the binary, target/release/splitbrain
-	@$(CARGO) build --release --locked
+# Only the last step of the build differs for a static binary, so libraries are compiled once.
+build: ## Build the binary, target/release/splitbrain
+	@.ci/setup build
+	@$(CARGO) rustc --release --locked --bin splitbrain -- $(LINK)
 	@echo "built $(SPLITBRAIN)"
+
+dist: ## Build a static binary, its archive, a Debian package and a wheel, in dist/
+	@.ci/setup dist
+	@$(MAKE) --no-print-directory build LINK="-C target-feature=+crt-static"
+	@rm -rf dist
+	@packaging/package.py $(SPLITBRAIN) dist
+	@packaging/verify dist
+
+slurm: build ## Run a campaign under a real Slurm, which it installs; needs root
+	@.ci/slurm $(SPLITBRAIN)
 
 test: setup ## Run all tests, the slow ones too
 	@.ci/test
 
 check: fmt lint deny ## Check formatting, lints, dependencies, documents and house rules
 	@RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --document-private-items
-	@$(CARGO) test --locked --quiet -p harness --test tidy --test generated_docs
+	@$(CARGO) test --locked --quiet --workspace --test tidy --test generated_docs
 	@echo "check: everything is in order"
 
 fmt:
@@ -78,7 +90,7 @@ fuzz: ## Fuzz the readers and rules of histories, a minute each: needs nightly R
 # Most tests of random histories are told how many to try when they are compiled; tests by proptest
 # that do not say a number themselves read it when they run.
 nightly: setup exact ## Try twenty times as many random histories, repeat programs: takes hours
-	@SEEDS=20 $(CARGO) test --locked --release -p harness --test exercises
+	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p harness --test exercises
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) $(CARGO) test --locked --release --workspace \
 		--lib --test fuzz_targets -- --include-ignored
 

@@ -1,5 +1,6 @@
 //! Runs node programs under faults: supervisor, core, drivers, and the command line.
 
+pub mod batch;
 pub mod cli;
 pub mod cluster;
 pub mod core;
@@ -9,6 +10,7 @@ pub mod grade;
 pub mod links;
 pub mod plan;
 pub mod replay;
+pub mod report;
 pub mod run;
 pub mod shrink;
 pub mod stop;

@@ -22,6 +22,20 @@ pub fn shorten(text: &str, max: usize) -> String {
         .collect()
 }
 
+/// Shortens sentences, whose cause comes first: an ellipsis replaces their end.
+#[must_use]
+pub fn beginning(text: &str, max: usize) -> String {
+    let text = visible(text);
+    match text.chars().count() <= max {
+        true => text.into_owned(),
+        false => text
+            .chars()
+            .take(max.saturating_sub(1))
+            .chain(['…'])
+            .collect(),
+    }
+}
+
 /// [`shorten`] for bytes; invalid UTF-8 becomes `\u{fffd}`.
 #[must_use]
 pub fn shorten_bytes(bytes: &[u8], max: usize) -> String {

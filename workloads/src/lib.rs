@@ -18,6 +18,7 @@
 
 pub mod anomaly;
 mod anti_entropy;
+pub mod campaign;
 mod echo;
 pub mod event;
 mod generator;
@@ -54,4 +55,4 @@ pub use recorder::OpRecorder;
 pub use registry::{
     built_in_workloads, load_workload, workload_by_name, workload_names, workload_of,
 };
-pub use workload::{Bug, CheckDef, Workload};
+pub use workload::{Bug, CheckDef, Guaranteed, Workload};

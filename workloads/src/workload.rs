@@ -1,6 +1,7 @@
 //! What a workload is: the messages of clients, and what judges the answers.
 
-use checker::Guarantee;
+use checker::recorded::Values;
+use checker::{Guarantee, Level, Settings};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -68,6 +69,15 @@ impl Workload {
         self.operations.ops.iter().any(|op| op.exchange.is_http())
     }
 
+    /// Its first guarantee of linearizability.
+    #[must_use]
+    pub fn linearizable(&self) -> Option<&Guaranteed> {
+        self.checks.iter().find_map(|check| match &check.judge {
+            Judge::Guarantee(own) if own.guarantee.level == Level::Linearizable => Some(own),
+            _ => None,
+        })
+    }
+
     /// Whether these are checks of this workload.
     ///
     /// # Errors
@@ -115,14 +125,26 @@ pub(crate) enum Judge {
 
 /// A guarantee, and the objects that it is about.
 #[derive(Debug, Clone)]
-pub(crate) struct Guaranteed {
-    pub(crate) guarantee: Guarantee,
+pub struct Guaranteed {
+    /// The model and the level.
+    pub guarantee: Guarantee,
     /// By function in the history: that of the model. Other operations are left out.
-    pub(crate) functions: Vec<(&'static str, &'static str)>,
+    pub functions: Vec<(&'static str, &'static str)>,
     /// The initial value of a register.
     pub(crate) initial: Value,
     /// The number of permits of a semaphore.
     pub(crate) permits: u32,
+}
+
+impl Guaranteed {
+    /// The settings of the checker for a history with these values.
+    pub fn settings(&self, values: &mut Values) -> Settings {
+        Settings {
+            initial: values.number(&self.initial),
+            permits: self.permits,
+            ..Settings::default()
+        }
+    }
 }
 
 /// A bug that the reference program has when it is started with `--bug NAME`.

@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 
-use super::level_name::LevelName;
-use super::model_name::ModelName;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
 use super::limit_flags::LimitFlags;
+use super::report_flags::ReportFlags;
 use super::run_flags::RunFlags;
+use super::{campaign, check, check_suite, report, serve, store};
+use crate::batch::Recipe;
 use crate::run::Clock;
 
 /// Finds out whether a distributed program is right: runs your node program, alone or in a
@@ -43,23 +44,38 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Run one workload against one node program, under faults, and judge it.
     Test(Box<TestArgs>),
-    /// Run a whole suite against one program and print the table with points.
-    Grade(GradeArgs),
+    /// Run a whole suite against one program, or a class, and print the table with points.
+    Grade(Box<GradeArgs>),
+    /// Search for failures: programs, workloads and faults over many seeds.
+    Campaign(campaign::CampaignArgs),
+    /// Join the shards of a campaign.
+    Merge(campaign::MergeArgs),
     /// Try a suite on a right program and on broken ones, and say which items catch nothing.
-    CheckSuite(super::check_suite::CheckSuiteArgs),
+    CheckSuite(check_suite::CheckSuiteArgs),
     /// Run a cluster of programs that talk over TCP, disturb their links, and judge what they did.
     Cluster(ClusterArgs),
     /// Judge a recorded history.
-    Check(CheckArgs),
+    Check(check::CheckArgs),
     /// Do a recorded run again and say whether it is the same, line by line.
     Replay(ReplayArgs),
     /// Find a smaller run that fails in the same way as a recorded one.
     Shrink(ShrinkArgs),
+    /// Write pages and other formats of earlier results, or compare two.
+    Report(report::ReportArgs),
+    /// Browse the results on this machine.
+    Serve(serve::ServeArgs),
+    /// Remove old results, by age, number or size.
+    Prune(store::PruneArgs),
+    /// One job of a campaign or a class.
+    #[command(hide = true)]
+    Worker { command: i32, dir: PathBuf },
     /// List what there is.
     List {
         /// What to list.
         #[arg(value_enum)]
         what: ListWhat,
+        #[command(flatten)]
+        filters: store::RunFilters,
     },
     /// Say what an anomaly means, with a small example, or what a workload demands.
     Explain {
@@ -111,10 +127,6 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(super) run: RunFlags,
 
-    /// The node program and where results go.
-    #[command(flatten)]
-    pub(super) program: ProgramArgs,
-
     /// Run this many times, with seed after seed, until a run is not valid. The JSON document then
     /// has all runs.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
@@ -131,6 +143,10 @@ pub(crate) struct TestArgs {
     /// Show every message as it is delivered.
     #[arg(long)]
     pub(super) log_net_recv: bool,
+
+    /// The node program and where results go.
+    #[command(flatten)]
+    pub(super) program: ProgramArgs,
 
     /// Flags that mean nothing to the workloads of this version.
     #[command(flatten)]
@@ -190,6 +206,17 @@ pub(crate) struct GradeArgs {
     #[arg(long, value_name = "DIR")]
     pub(super) dir: Option<PathBuf>,
 
+    /// Grade every file and folder in this directory as one submission.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir", "full"])]
+    pub(super) all: Option<PathBuf>,
+
+    /// With --all: how many submissions at a time; by default one for each processor.
+    #[arg(short, long, value_name = "N", requires = "all", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(super) jobs: Option<u16>,
+
+    #[command(flatten)]
+    pub(super) recipe: Recipe,
+
     /// The node program and where results go.
     #[command(flatten)]
     pub(super) program: ProgramArgs,
@@ -228,20 +255,28 @@ pub(crate) struct ClusterArgs {
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 
-    /// Write the result as JUnit XML as well.
-    #[arg(long, value_name = "FILE")]
-    pub(super) junit: Option<PathBuf>,
-
     /// How long a run may take.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
+
+    #[command(flatten)]
+    pub(super) reports: ReportFlags,
 }
 
 /// `splitbrain replay`.
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {
-    /// The directory of a run, as below runs/ (runs/latest), or its verdict.json.
+    /// The directory of a run, as below runs/ (runs/latest), its verdict.json, or the file of
+    /// `report --bundle`.
     pub(super) run: PathBuf,
+
+    /// The program, if it is not where it was; a run in one file needs it.
+    #[arg(long, value_name = "PATH")]
+    pub(super) bin: Option<PathBuf>,
+
+    /// Arguments for the program of --bin.
+    #[arg(last = true, value_name = "ARGS", requires = "bin")]
+    pub(super) args: Vec<String>,
 
     /// Write the replay here and keep it. By default it stands beside the run, and is removed when
     /// it is the same.
@@ -284,65 +319,6 @@ pub(crate) struct ShrinkArgs {
     pub(super) limits: LimitFlags,
 }
 
-/// `splitbrain check`.
-#[derive(Debug, Args)]
-pub(crate) struct CheckArgs {
-    /// The history, in JSON Lines or in Jepsen's EDN; `-` is stdin. The directory of a run is
-    /// judged again by all checks of its workload.
-    pub(super) file: PathBuf,
-
-    /// What the history is about; the directory of a run says it itself.
-    #[arg(long, value_enum)]
-    pub(super) model: Option<ModelName>,
-
-    /// Ask for this level of consistency. Without it the question is whether the history is
-    /// linearizable, and if it is not, which weaker levels hold.
-    #[arg(long, value_enum)]
-    pub(super) level: Option<LevelName>,
-
-    /// Values are [key, value], as Jepsen's `independent` writes them: many objects in one history.
-    #[arg(long)]
-    pub(super) independent: bool,
-
-    /// What a register holds before anything is written, as JSON.
-    #[arg(long, value_name = "VALUE", default_value = "null")]
-    pub(super) initial: String,
-
-    /// A cas that ended with `fail` found another value than it compared with. Without this it did
-    /// nothing, for whatever reason.
-    #[arg(long)]
-    pub(super) failed_cas_found_another: bool,
-
-    /// Judge while the history comes, and stop at the first violation: for pipes that do not end.
-    #[arg(long, conflicts_with_all = ["independent", "level"])]
-    pub(super) stop_on_violation: bool,
-
-    /// How many can hold a semaphore at once.
-    #[arg(long, value_name = "N", default_value_t = 1)]
-    pub(super) permits: u32,
-
-    /// Stop after this many seconds; what is not decided by then is unknown.
-    #[arg(long, value_name = "S")]
-    pub(super) timeout: Option<u64>,
-
-    /// Use at most so much memory for a search, in megabytes.
-    #[arg(long, value_name = "MB", default_value_t = 1024)]
-    pub(super) memory: usize,
-
-    /// Write a page for a browser as well, with a drawing of what is wrong.
-    #[arg(long, value_name = "FILE")]
-    pub(super) html: Option<PathBuf>,
-
-    /// Write a linearization of each object that has one: the lines in which operations begin, in
-    /// the order in which they took effect.
-    #[arg(long, value_name = "FILE")]
-    pub(super) order: Option<PathBuf>,
-
-    /// What to print on stdout.
-    #[arg(long, value_enum, default_value_t = Format::Human)]
-    pub(super) format: Format,
-}
-
 /// What `test` and `grade` share.
 #[derive(Debug, Args)]
 pub(crate) struct ProgramArgs {
@@ -367,10 +343,6 @@ pub(crate) struct ProgramArgs {
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 
-    /// Write a JUnit report as well; of several runs, that of the last one.
-    #[arg(long, value_name = "FILE")]
-    pub(super) junit: Option<PathBuf>,
-
     /// Which clock runs have. In virtual time a minute takes about a second, and the same seed
     /// gives the same bytes; transcripts run in real time.
     #[arg(long, value_enum, default_value_t = Time::Auto)]
@@ -388,6 +360,9 @@ pub(crate) struct ProgramArgs {
     /// How long a run may take.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
+
+    #[command(flatten)]
+    pub(super) reports: ReportFlags,
 }
 
 /// Whether nodes are shut off from the rest of the machine.
@@ -467,6 +442,12 @@ pub(crate) enum SchemaName {
     Environment,
     /// `check --format json`.
     Check,
+    /// `grade --all --format json`.
+    Class,
+    /// `campaign.json` and `campaign --format json`.
+    CampaignResult,
+    /// A campaign file.
+    Campaign,
     /// A suite file.
     Suite,
     /// A scenario file.

@@ -13,11 +13,12 @@ use workloads::{Bug, workload_of};
 
 use super::Failure;
 use super::args::{Format, Time};
-use super::grade::{Watcher, directory};
+use super::grade::Watcher;
 use super::interrupt::Interrupts;
 use super::limit_flags::LimitFlags;
 use super::node::{YES_MAN, is_reference, reference};
 use super::output::Output;
+use super::store::directory;
 use super::suite::{self, Subject};
 use super::test::draw_seed;
 use crate::grade::grade;

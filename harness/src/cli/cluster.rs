@@ -2,17 +2,19 @@
 
 use std::path::{Path, PathBuf};
 
-use results::{Exit, VerdictDocument, render};
+use results::outcome::Outcome;
+use results::{Exit, VerdictDocument};
 use workloads::options::unknown;
 use workloads::scenario::{BUILT_IN, Scenario, built_in};
 use workloads::toml_file::FileErrors;
 use workloads::workload_file::is_workload;
 
-use super::args::{ClusterArgs, Format};
+use super::args::ClusterArgs;
 use super::interrupt::Interrupts;
-use super::output::{Output, write_file};
+use super::output::Output;
 use super::progress::Progress;
-use super::test::{RUNS, draw_seed};
+use super::store::RUNS;
+use super::test::draw_seed;
 use super::{Failure, workload};
 use crate::cluster::{ClusterError, ClusterRequest, points_of, run_cluster};
 use crate::run::{Place, program_words};
@@ -75,18 +77,10 @@ pub(super) fn check_dir(dir: &Path) -> Result<(), Failure> {
 }
 
 fn show(verdict: &VerdictDocument, args: &ClusterArgs, output: &Output) -> Result<(), Failure> {
-    match args.format {
-        Format::Json => output.print(&render::to_json(verdict)?)?,
-        Format::Human => {
-            let (points, of) = points_of(verdict);
-            output.print(&output.report(verdict))?;
-            output.print(&format!("{points} of {of} points\n"))?;
-        }
-    }
-    if let Some(file) = &args.junit {
-        write_file(file, &render::run_as_junit(verdict)?)?;
-    }
-    Ok(())
+    let (points, of) = points_of(verdict);
+    let table = format!("{}{points} of {of} points\n", output.report(verdict));
+    args.reports
+        .conclude(&Outcome::of_run(verdict), &table, args.format, output)
 }
 
 /// A built-in scenario by its name, or a scenario file by its path, with more at its end. A

@@ -1,21 +1,26 @@
 //! `splitbrain grade`: a whole suite against one program, with points.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use checker::Verdict;
+use results::document::{GradeDocument, ItemResult};
+use results::outcome::{Document, Outcome};
 use results::run_dir::Hold;
-use results::{Exit, RunDir, render};
+use results::{Exit, RunDir};
+use serde_json::json;
 use workloads::Event;
-use workloads::random::Seed;
 use workloads::suite::Item;
 
 use super::Failure;
-use super::args::{Format, GradeArgs};
+use super::args::GradeArgs;
 use super::interrupt::Interrupts;
-use super::output::{Output, write_file};
+use super::output::Output;
 use super::progress::Progress;
+use super::report_flags::ReportFlags;
+use super::store::{RUNS, directory};
 use super::suite::{self, Subject};
-use super::test::{RUNS, draw_seed, program};
-use crate::grade::{GradeWatcher, exit_of, grade, telling_run};
+use super::test::{draw_seed, program};
+use crate::grade::{GradeWatcher, exit_of, grade, telling_run, ungraded};
 use crate::run::grade_command;
 
 pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
@@ -28,8 +33,10 @@ pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
         clock: args.program.time.clock(),
         verify: args.program.verify,
     };
+    if let Some(all) = &args.all {
+        return super::class::run(args, all, &suite, &subject, output);
+    }
     let mut request = subject.request(suite.clone())?;
-    let _hold = args.program.out.as_deref().map(Hold::take).transpose()?;
     request.replay = grade_command(
         request.program.as_ref(),
         request.programs.as_deref(),
@@ -41,9 +48,16 @@ pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
         Some(out) => out.clone(),
         None => directory(&format!("grade-{}", suite.name), seed)?,
     };
+    let _hold = Hold::take(&request.dir)?;
+    let (reports, so_far) = (
+        &args.program.reports,
+        ungraded(&suite, Verdict::Unknown, "", "was not run"),
+    );
+    reports.write_early(&so_far)?;
     super::runtime()?.block_on(async {
         let mut interrupts = Interrupts::listen(args.program.limits.budget())?;
         let mut watcher = Watcher::new(output);
+        watcher.early = Some((reports, so_far));
         let document = grade(&request, &mut watcher, &mut interrupts.stops).await;
         drop(watcher);
         // They are about the points.
@@ -53,33 +67,22 @@ pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
         if let Some(run) = telling_run(&document).filter(|_| args.program.out.is_none()) {
             RunDir::point_latest(Path::new(RUNS), Path::new(&run.run_dir));
         }
-        match args.program.format {
-            Format::Json => output.print(&render::to_json(&document)?)?,
-            Format::Human => output.print(&output.grade(&document, args.full))?,
-        }
-        if let Some(file) = &args.program.junit {
-            write_file(file, &render::grade_as_junit(&document)?)?;
-        }
-        Ok(interrupts.exit().unwrap_or_else(|| exit_of(&document)))
+        let (table, exit) = (output.grade(&document, args.full), exit_of(&document));
+        let outcome = Outcome {
+            dir: request.dir,
+            document: Document::Grade(document),
+        };
+        reports.conclude(&outcome, &table, args.program.format, output)?;
+        Ok(interrupts.exit().unwrap_or(exit))
     })
-}
-
-/// A new directory below `runs/`.
-pub(super) fn directory(name: &str, seed: Seed) -> Result<PathBuf, Failure> {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the date in the directory's name"
-    )]
-    let now = jiff::Zoned::now();
-    let made = RunDir::create(Path::new(RUNS), name, &now, &seed.to_string());
-    let made = made.map_err(|e| Failure::new(e.exit(), e.to_string()))?;
-    Ok(made.path().to_owned())
 }
 
 /// Shows what is under way.
 pub(super) struct Watcher<'a> {
     output: &'a Output,
     progress: Option<Progress>,
+    /// Where results go as they come, and the grade so far.
+    early: Option<(&'a ReportFlags, GradeDocument)>,
 }
 
 impl<'a> Watcher<'a> {
@@ -87,6 +90,7 @@ impl<'a> Watcher<'a> {
         Self {
             output,
             progress: None,
+            early: None,
         }
     }
 }
@@ -102,7 +106,21 @@ impl GradeWatcher for Watcher<'_> {
         }
     }
 
-    fn ends(&mut self, result: &results::document::ItemResult) {
+    fn ends(&mut self, result: &ItemResult) {
+        if let Some((reports, so_far)) = &mut self.early {
+            let items = so_far
+                .items
+                .iter()
+                .map(|item| if item.id == result.id { result } else { item });
+            *so_far =
+                GradeDocument::new(&so_far.suite, &so_far.title, &[], items.cloned().collect());
+            let event =
+                json!({"name": result.id, "points": result.points, "verdict": result.verdict});
+            // A file that cannot be written is told at the end, when it is written again.
+            let _ = reports
+                .write_early(so_far)
+                .and(reports.event("item", &event));
+        }
         self.progress = None;
         if self.output.verbose {
             self.output

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use results::Exit;
+use serde::de::DeserializeOwned;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
+use crate::batch::Pool;
 use crate::stop::{Budget, Stops};
 
 /// Listens for signals while a command runs.
@@ -55,6 +57,20 @@ impl Interrupts {
         }
         let stops = Stops::new(requests, budget);
         Ok(Self { received, stops })
+    }
+
+    /// The next job of a pool that ends. A signal stops all of them.
+    pub(super) async fn next_of<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
+        &mut self,
+        pool: &mut Pool<T, R>,
+    ) -> Option<(T, Result<R, String>)> {
+        loop {
+            tokio::select! {
+                biased;
+                _ = self.stops.next() => pool.stop(),
+                ended = pool.next() => return ended,
+            }
+        }
     }
 
     /// The exit code that a signal demands, if there was one.

@@ -6,7 +6,7 @@ use crate::stop::Budget;
 
 /// How long a run may take. One that meets a limit is unknown, or invalid if that is certain by
 /// then.
-#[derive(Debug, Args)]
+#[derive(Debug, Args, Clone, serde::Serialize, serde::Deserialize)]
 pub(crate) struct LimitFlags {
     /// End a run after this many seconds. [default: 300 and twice its time limit]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]

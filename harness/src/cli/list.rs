@@ -1,18 +1,16 @@
 //! `splitbrain list`: what there is, as two columns.
 
-use std::path::Path;
-
 use nodes::quorum;
 use results::Exit;
 use workloads::options::Fault;
 use workloads::{built_in_workloads, scenario};
 
 use super::Failure;
-use super::args::ListWhat;
+use super::args::{Format, ListWhat};
 use super::output::{Output, Row};
-use super::test::RUNS;
+use super::store::{self, RunFilters};
 
-pub(super) fn run(what: ListWhat, output: &Output) -> Result<Exit, Failure> {
+pub(super) fn run(what: ListWhat, filters: &RunFilters, output: &Output) -> Result<Exit, Failure> {
     let (head, rows) = match what {
         ListWhat::Workloads => (["workload", "what it tests"], workloads()),
         ListWhat::Faults => (["fault", "what it does"], faults()),
@@ -22,11 +20,10 @@ pub(super) fn run(what: ListWhat, output: &Output) -> Result<Exit, Failure> {
         ListWhat::Bugs => (["bug", "what is wrong"], bugs()),
         ListWhat::Errors => (["error", "when to answer it"], errors()),
         ListWhat::Anomalies => (["anomaly", "what it means"], super::explain::all()),
-        ListWhat::Runs => (["run", "verdict"], runs()),
+        ListWhat::Runs => return store::list(filters, output),
     };
-    if rows.is_empty() {
-        output.say("There is nothing to list yet.");
-        return Ok(Exit::Valid);
+    if filters.format == Format::Json {
+        return Err(Failure::usage("only `list runs` has a JSON document"));
     }
     output.print(&output.list(head, &rows))?;
     Ok(Exit::Valid)
@@ -98,31 +95,5 @@ fn errors() -> Vec<Row> {
                 format!("{} ({})", e.doc, sure(e.definite)),
             )
         })
-        .collect()
-}
-
-/// The runs below `runs/`, oldest first: directory, verdict, summary.
-fn runs() -> Vec<Row> {
-    let children = |path: &Path| -> Vec<_> {
-        let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
-        let mut paths: Vec<_> = entries
-            .filter(|e| e.file_type().is_ok_and(|t| t.is_dir()))
-            .map(|e| e.path())
-            .collect();
-        paths.sort();
-        paths
-    };
-    let described = |path: &Path| {
-        let directory = results::RunDir::open(path).ok()?;
-        let text = match directory.read_verdict() {
-            Ok(verdict) => format!("{}: {}", verdict.verdict, verdict.summary),
-            Err(_) => "no verdict: the run did not end".to_owned(),
-        };
-        Some(row(path.to_string_lossy(), text))
-    };
-    children(Path::new(RUNS))
-        .iter()
-        .flat_map(|workload| children(workload))
-        .filter_map(|path| described(&path))
         .collect()
 }

@@ -4,8 +4,10 @@
 
 mod again;
 mod args;
+mod campaign;
 mod check;
 mod check_suite;
+mod class;
 mod cluster;
 mod doctor;
 mod explain;
@@ -21,11 +23,16 @@ mod node;
 mod output;
 mod progress;
 mod replay;
+mod report;
+mod report_flags;
 mod run_flags;
 mod schema;
+mod serve;
 mod shrink;
+mod store;
 mod suite;
 mod test;
+mod worker;
 mod workload;
 
 use std::process::ExitCode;
@@ -80,6 +87,11 @@ impl From<std::io::Error> for Failure {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "dates in names and reports")]
+fn now() -> jiff::Zoned {
+    jiff::Zoned::now()
+}
+
 /// The runtime of a command that starts processes.
 fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread()
@@ -96,7 +108,10 @@ pub fn main() -> ExitCode {
     let exit = match run(&cli) {
         Ok(exit) => exit,
         Err(Failure { exit, message }) => {
-            anstream::eprintln!("splitbrain: {message}");
+            anstream::eprintln!(
+                "splitbrain: {}",
+                results::render::without_commands(&message)
+            );
             exit
         }
     };
@@ -113,7 +128,13 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Check(args) => check::run(args, &output),
         Command::Replay(args) => replay::run(args, &output),
         Command::Shrink(args) => shrink::run(args, &output),
-        Command::List { what } => list::run(*what, &output),
+        Command::Campaign(args) => campaign::run(args, &output),
+        Command::Merge(args) => campaign::merge(args, &output),
+        Command::Report(args) => report::run(args, &output),
+        Command::Serve(args) => serve::run(args, &output),
+        Command::Prune(args) => store::prune(args, &output),
+        Command::Worker { command, dir } => worker::run(*command, dir, &output),
+        Command::List { what, filters } => list::run(*what, filters, &output),
         Command::Explain { name, file } => explain::run(name, *file, &output),
         Command::Node { name, bug } => node::run(name, bug.as_deref()),
         Command::New {

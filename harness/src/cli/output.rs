@@ -5,10 +5,11 @@ use std::path::Path;
 
 use results::Exit;
 use results::document::{CheckDocument, GradeDocument, VerdictDocument};
-use results::render::{self, Style};
+use results::render::{self, Style, without_commands};
+use results::run_dir::write_atomically;
 
 use super::Failure;
-use super::args::Cli;
+use super::args::{Cli, Format};
 
 /// What is known about stdout and stderr, and how much shall be said.
 #[derive(Debug, Clone, Copy)]
@@ -47,8 +48,21 @@ impl Output {
         }
     }
 
-    /// Prints a result. A closed pipe (`| head`) is no error.
+    /// Prints a result. Nothing that it quotes can be taken for a command by a CI runner.
     pub(super) fn print(&self, text: &str) -> Result<(), Failure> {
+        Self::write(&without_commands(text))
+    }
+
+    /// Prints commands for a CI runner, which reads both streams; JSON stays alone on stdout.
+    pub(super) fn commands(&self, text: &str, format: Format) -> Result<(), Failure> {
+        match format {
+            Format::Human => Self::write(text),
+            Format::Json => Ok(io::stderr().write_all(text.as_bytes())?),
+        }
+    }
+
+    /// A closed pipe (`| head`) is no error.
+    fn write(text: &str) -> Result<(), Failure> {
         let mut stdout = anstream::stdout().lock();
         match stdout
             .write_all(text.as_bytes())
@@ -106,7 +120,7 @@ impl Output {
     /// Says something that is not a result.
     pub(super) fn say(&self, text: &str) {
         if !self.quiet {
-            anstream::eprintln!("{text}");
+            anstream::eprintln!("{}", without_commands(text));
         }
     }
 }
@@ -121,8 +135,12 @@ fn width() -> usize {
         .clamp(40, GREATEST_WIDTH)
 }
 
-/// Writes a report into a file.
-pub(super) fn write_file(file: &Path, text: &str) -> Result<(), Failure> {
+/// Writes a report. An ordinary file is replaced atomically, where its directory allows that.
+pub(super) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), Failure> {
+    let is_special = file.symlink_metadata().is_ok_and(|found| !found.is_file());
+    if !is_special && write_atomically(file, text.as_ref()).is_ok() {
+        return Ok(());
+    }
     std::fs::write(file, text)
         .map_err(|e| Failure::new(Exit::CannotCreate, format!("{}: {e}", file.display())))
 }

@@ -1,8 +1,10 @@
-//! The line on stderr that shows how far a run is.
+//! The line on stderr that shows how far a run is, or many of them.
 
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressStyle};
+use checker::Verdict;
+use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
+use results::render::without_commands;
 use workloads::Event;
 use workloads::event::{MessageStep, NodeEventKind};
 
@@ -85,7 +87,8 @@ impl Progress {
 
     /// Says something above the line.
     pub(super) fn say(&self, text: &str) {
-        self.bar.suspend(|| anstream::eprintln!("{text}"));
+        self.bar
+            .suspend(|| anstream::eprintln!("{}", without_commands(text)));
     }
 
     fn draw(&self) {
@@ -105,5 +108,65 @@ impl Progress {
 impl Drop for Progress {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
+    }
+}
+
+/// A progress line that counts jobs, with the time left.
+pub(super) struct Tally {
+    line: Progress,
+    total: usize,
+    budget: Option<Duration>,
+    done: usize,
+    failed: usize,
+}
+
+impl Tally {
+    pub(super) fn new(output: &Output, noun: &str, total: usize, budget: Option<Duration>) -> Self {
+        Self {
+            line: Progress::new(output, noun),
+            total,
+            budget,
+            done: 0,
+            failed: 0,
+        }
+    }
+
+    /// A job has ended.
+    pub(super) fn count(&mut self, name: &str, verdict: Verdict) {
+        self.done += 1;
+        self.failed += usize::from(verdict != Verdict::Valid);
+        let Self {
+            line,
+            done,
+            total,
+            failed,
+            ..
+        } = &*self;
+        let needed = self
+            .elapsed()
+            .mul_f64(total.saturating_sub(*done) as f64 / *done as f64);
+        let (of, left) = match self.budget {
+            Some(budget) => (
+                String::new(),
+                needed.min(budget.saturating_sub(self.elapsed())),
+            ),
+            None => (format!(" of {total}"), needed),
+        };
+        line.bar.set_message(format!(
+            "{done}{of} {}, {failed} not valid, {} left",
+            line.label,
+            HumanDuration(left)
+        ));
+        if line.verbose {
+            self.say(&format!("{name}: {verdict}"));
+        }
+    }
+
+    pub(super) fn elapsed(&self) -> Duration {
+        self.line.bar.elapsed()
+    }
+
+    pub(super) fn say(&self, text: &str) {
+        self.line.say(text);
     }
 }

@@ -14,13 +14,26 @@ use super::args::ReplayArgs;
 use super::output::Output;
 use crate::replay::{self, Circumstances, Comparison, Recorded, RecordedError};
 use crate::run::VERIFY_CHECK;
+use crate::supervisor::Program;
 
 pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, Failure> {
-    let recorded = Recorded::open(&args.run)?;
+    let recorded = Recorded::open(&super::store::received(&args.run)?)?;
+    let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
+    if given.is_none() && results::store::is_bundle(&args.run) {
+        let was = results::quote::shorten(&recorded.plan.bin.join(" "), 200);
+        return Err(Failure::usage(format!(
+            "--bin PATH is missing: a file from elsewhere does not decide what runs here. Its program was `{was}`"
+        )));
+    }
     recorded.check_journal()?;
     let place = place(args, &recorded);
     let (clock, budget) = (args.time.clock(), args.limits.budget());
-    let mut again = Again::new(recorded.program(), clock, budget, output)?;
+    let mut again = Again::new(
+        given.unwrap_or_else(|| recorded.program()),
+        clock,
+        budget,
+        output,
+    )?;
     let verdict = again.run(&recorded.plan, &place, "replay", &mut |_| {})?;
     if let Some(signalled) = again.signalled() {
         return Ok(signalled);
@@ -65,14 +78,9 @@ fn not_comparable(recorded: &Recorded, replayed: &VerdictDocument) -> Option<Str
 }
 
 fn place(args: &ReplayArgs, recorded: &Recorded) -> PathBuf {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the date in the directory's name"
-    )]
-    let now = jiff::Zoned::now();
     args.out
         .clone()
-        .unwrap_or_else(|| recorded.place_beside(&now))
+        .unwrap_or_else(|| recorded.place_beside(&super::now()))
 }
 
 /// Compares the two journals.

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use results::document::{TestsDocument, TimeMode};
+use results::outcome::Outcome;
 use results::run_dir::Hold;
 use results::{Exit, VerdictDocument, render};
 use workloads::Event;
@@ -13,14 +14,12 @@ use workloads::random::Seed;
 use super::Failure;
 use super::args::{Format, ProgramArgs, Sandbox, TestArgs};
 use super::interrupt::Interrupts;
-use super::output::{Output, write_file};
+use super::output::Output;
 use super::progress::Progress;
+use super::store::RUNS;
 use super::workload;
 use crate::run::{self, Place, RunError, RunRequest};
 use crate::supervisor::Program;
-
-/// Where run directories are made when nothing else is said.
-pub(super) const RUNS: &str = "runs";
 
 pub(super) fn run(args: &TestArgs, output: &Output) -> Result<Exit, Failure> {
     let workload = workload::find(Path::new(""), args.run.workload())?;
@@ -127,9 +126,9 @@ fn show(verdict: &VerdictDocument, args: &TestArgs, output: &Output) -> Result<(
         Format::Json => output.print(&render::to_json(verdict)?)?,
         Format::Human => output.print(&output.report(verdict))?,
     }
-    if let Some(file) = &args.program.junit {
-        write_file(file, &render::run_as_junit(verdict)?)?;
-    }
+    args.program
+        .reports
+        .publish(&Outcome::of_run(verdict), args.program.format, output)?;
     if args.log_stderr {
         for node in &verdict.nodes {
             for line in &node.stderr_tail {

@@ -7,8 +7,7 @@ use std::path::Path;
 
 use workloads::scenario::{GivenFile, Scenario, Subject};
 
-/// Directories that no program needs.
-const LEFT_OUT: &[&str] = &[".git", "runs"];
+use crate::supervisor::copy_tree;
 
 /// Makes the directory of all programs: a copy of another one, or an empty one. What one program is
 /// run in the place of has a directory in any case. The files that the scenario lays down are
@@ -66,27 +65,6 @@ fn lay_down(file: &GivenFile, to: &Path, scenario: &Scenario) -> io::Result<()> 
     fs::create_dir_all(path.parent().unwrap_or(to))?;
     clear_away(&file.path, to)?;
     fs::write(path, &file.text)
-}
-
-fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let name = entry.file_name();
-        if LEFT_OUT.iter().any(|left_out| name == *left_out) {
-            continue;
-        }
-        let (source, target) = (entry.path(), to.join(&name));
-        let kind = entry.file_type()?;
-        if kind.is_dir() {
-            copy_tree(&source, &target)?;
-        } else if kind.is_symlink() {
-            std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
-        } else if kind.is_file() {
-            fs::copy(&source, &target)?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -73,6 +73,8 @@ pub(super) struct Place<'a> {
     pub(super) logs: &'a Path,
     /// How much processor time each may have.
     pub(super) cpu_limit: Duration,
+    /// The beginning of the run.
+    pub(super) begun: tokio::time::Instant,
 }
 
 impl<'a> Member<'a> {
@@ -92,6 +94,7 @@ impl<'a> Member<'a> {
             ..Limits::default()
         };
         let supervisor = Supervisor::new(&program, place.logs, &names, limits.clone(), sender)?;
+        supervisor.time_stderr_from(place.begun);
         let stdout = place.logs.join(format!("{}.stdout.log", process.name));
         let forward = heard.clone();
         let forwarding = tokio::spawn(async move {

@@ -63,6 +63,7 @@ pub(crate) async fn run(
         ids,
     };
     let begun = Instant::now();
+    processes.supervisor.time_stderr_from(begun.into());
     let mut driver = Driver::begin(Core::new(plan, workload, limits), processes, sink);
     let mut batch = Vec::new();
     while !driver.is_done {

@@ -154,7 +154,8 @@ impl Nodes {
         std::mem::replace(&mut self.nodes[node].lines, fresh).finish()
     }
 
-    pub(super) fn log(&mut self, node: usize, bytes: &[u8]) {
+    pub(super) fn log(&mut self, node: usize, bytes: &[u8], now_ns: TimeNs) {
+        self.nodes[node].stderr.mark(now_ns);
         self.nodes[node].stderr.append(bytes);
     }
 

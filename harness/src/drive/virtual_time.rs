@@ -140,7 +140,7 @@ impl Driver<'_, Nodes> {
                     self.piece(node, &piece);
                 }
             }
-            What::Stderr(bytes) => self.hosts.log(node, &bytes),
+            What::Stderr(bytes) => self.hosts.log(node, &bytes, self.now_ns),
             What::Exited(exit) => {
                 if let Some(half) = self.hosts.half_line(node) {
                     self.step(Input::HalfLine(node, &half));

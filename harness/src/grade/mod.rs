@@ -29,6 +29,7 @@ use crate::run::{Clock, Place, RunRequest, program_words, run};
 use crate::stop::{Cause, Stops};
 use crate::supervisor::Program;
 use crate::transcript_run::run_transcript;
+pub use points::ungraded;
 
 /// Length of a transcript for the time limits; its own timeout ends it earlier.
 const TRANSCRIPT_S: f64 = 60.0;
@@ -75,6 +76,21 @@ pub trait GradeWatcher {
     /// An item has ended.
     fn ends(&mut self, result: &ItemResult) {
         let _ = result;
+    }
+}
+
+impl GradeWatcher for () {}
+
+/// The watcher of a suite in a suite, whose items are no results of the outer one.
+struct Nested<'a>(&'a mut dyn GradeWatcher);
+
+impl GradeWatcher for Nested<'_> {
+    fn begins(&mut self, item: &Item) {
+        self.0.begins(item);
+    }
+
+    fn event(&mut self, event: &Event) {
+        self.0.event(event);
     }
 }
 
@@ -228,7 +244,7 @@ impl Grader<'_> {
             return points::undecided(item, "there is no suite".to_owned());
         };
         part.dir = self.request.dir.join(&item.id);
-        let document = Box::pin(grade(&part, self.watcher, self.stop)).await;
+        let document = Box::pin(grade(&part, &mut Nested(self.watcher), self.stop)).await;
         self.interrupted = document.interrupted;
         points::of_part(item, &document)
     }

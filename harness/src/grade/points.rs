@@ -3,7 +3,7 @@
 use checker::Verdict;
 use results::VerdictDocument;
 use results::document::{GradeDocument, ItemResult, Mismatch, NodeReport};
-use workloads::suite::Item;
+use workloads::suite::{Item, Suite};
 use workloads::transcript::{self, TranscriptResult, side_by_side};
 
 use crate::cluster::points_of;
@@ -217,7 +217,7 @@ pub(super) fn of_part(item: &Item, grade: &GradeDocument) -> ItemResult {
 /// The row of an item that was not run because the program does not start.
 pub(super) fn without_start(item: &Item, start: &VerdictDocument) -> ItemResult {
     ItemResult {
-        cause: "start".to_owned(),
+        cause: start.cause().to_owned(),
         note: format!("was not run: {}", start.summary),
         ..row(item, Verdict::Invalid)
     }
@@ -232,5 +232,19 @@ pub(super) fn undecided(item: &Item, note: String) -> ItemResult {
 }
 
 fn row(item: &Item, verdict: Verdict) -> ItemResult {
-    ItemResult::new(&item.id, &item.title, verdict, item.points)
+    ItemResult {
+        visibility: item.visibility.clone(),
+        ..ItemResult::new(&item.id, &item.title, verdict, item.points)
+    }
+}
+
+/// The grade of a submission of which nothing was run.
+#[must_use]
+pub fn ungraded(suite: &Suite, verdict: Verdict, cause: &str, note: &str) -> GradeDocument {
+    let items = suite.items.iter().map(|item| ItemResult {
+        cause: cause.to_owned(),
+        note: note.to_owned(),
+        ..row(item, verdict)
+    });
+    GradeDocument::new(&suite.name, &suite.title, &[], items.collect())
 }

@@ -7,7 +7,7 @@ use super::RunError;
 use crate::plan::{Plan, refuse_what_needs_virtual_time};
 
 /// Which clock shall be used.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
 pub enum Clock {
     /// The virtual one if this machine allows it, else the real one.
     #[default]

@@ -5,6 +5,7 @@
 //! through a bounded queue (`outbox`), and output is bounded by a credit (`event`). `family`
 //! describes how processes are found and killed with all their descendants.
 
+mod build;
 mod census;
 mod child;
 mod event;
@@ -27,6 +28,7 @@ mod streams;
 pub(crate) mod tests;
 pub(crate) mod variables;
 
+pub(crate) use build::{Unfinished, copy_tree, run_to_end};
 pub use event::{Exit, ExitStatus, LineBatch, NodeEvent, NodeEventKind};
 pub use hints::Language;
 pub use last_words::{End, LastWords};
@@ -218,6 +220,13 @@ impl Supervisor {
     #[must_use]
     pub fn stderr_tail(&self, node: usize) -> Vec<String> {
         lock(&self.setting.nodes[node].stderr).tail()
+    }
+
+    /// Records when nodes write to stderr, counted from this instant.
+    pub fn time_stderr_from(&self, begun: tokio::time::Instant) {
+        for node in &self.setting.nodes {
+            lock(&node.stderr).begun = Some(begun);
+        }
     }
 
     /// Whether the node's stderr log is incomplete.

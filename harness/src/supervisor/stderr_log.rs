@@ -1,16 +1,29 @@
 //! A node's stderr: a bounded file, and its last lines in memory.
+//!
+//! `ID.stderr.times` has a line `OFFSET TIME_NS` wherever the time in the log moves on.
 
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use tokio::time::Instant;
 
 /// Maximum number of bytes kept per line of the tail.
 const TAIL_LINE_BYTES: usize = 1000;
+/// Maximum number of times of one log.
+const MAX_TIMES: u32 = 200_000;
 
 /// The stderr log of one node. Restarts of the node append to it.
 pub(crate) struct StderrLog {
     file: File,
+    /// The beginning of a run in real time.
+    pub(super) begun: Option<Instant>,
+    times_path: PathBuf,
+    /// Created with the first output.
+    times: Option<File>,
+    times_left: u32,
+    last_ns: Option<u64>,
     written_bytes: u64,
     limit_bytes: u64,
     truncated: bool,
@@ -26,6 +39,11 @@ impl StderrLog {
         Ok(Self {
             written_bytes: file.metadata()?.len(),
             file,
+            begun: None,
+            times_path: path.with_extension("times"),
+            times: None,
+            times_left: MAX_TIMES,
+            last_ns: None,
             limit_bytes,
             truncated: false,
             tail: VecDeque::new(),
@@ -34,8 +52,28 @@ impl StderrLog {
         })
     }
 
+    /// Records the time of the output that follows.
+    pub(crate) fn mark(&mut self, time_ns: u64) {
+        if self.truncated || self.times_left == 0 || self.last_ns.replace(time_ns) == Some(time_ns)
+        {
+            return;
+        }
+        self.times_left -= 1;
+        self.times = self
+            .times
+            .take()
+            .or_else(|| File::create(&self.times_path).ok());
+        if let Some(times) = &mut self.times {
+            // Only pages show times: a run goes on without them.
+            let _ = times.write_all(format!("{} {time_ns}\n", self.written_bytes).as_bytes());
+        }
+    }
+
     /// Appends output of the node. A full disk counts as truncation: the run goes on.
     pub(crate) fn append(&mut self, bytes: &[u8]) {
+        if let Some(begun) = self.begun {
+            self.mark(begun.elapsed().as_nanos() as u64);
+        }
         self.append_to_file(bytes);
         for byte in bytes {
             match byte {

@@ -36,6 +36,22 @@ impl Desk {
         })
     }
 
+    /// The same, for a test that needs further programs.
+    pub(crate) fn with(programs: &[&str]) -> Option<Self> {
+        let desk = Self::new()?;
+        let is_missing = |name: &&&str| !desk.shell(&format!("command -v {name}")).status.success();
+        let missing = programs.iter().find(is_missing);
+        missing
+            .inspect(|name| super::skip::note(&format!("{name} is not installed")))
+            .is_none()
+            .then_some(desk)
+    }
+
+    /// What a command prints on stdout.
+    pub(crate) fn text(&self, line: &str) -> String {
+        String::from_utf8_lossy(&self.shell(line).stdout).into_owned()
+    }
+
     pub(crate) fn file(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }

@@ -1,8 +1,12 @@
 //! Workload files and suites, end to end. For each exercise that ships, its right program passes,
 //! and each broken one fails by the check that its file names. The pages for teachers are true.
+//! Classes, campaigns and the pages of results have a module each.
 
+mod campaigns;
 mod catalogue;
+mod class;
 mod desk;
+mod pages;
 #[path = "../exact/skip.rs"]
 mod skip;
 
@@ -78,6 +82,12 @@ fn the_pages_for_teachers_are_true() {
     for page in ["exercises.md", "suites.md", "workload-files.md"] {
         desk.follow(page);
     }
+}
+
+#[test]
+fn the_tutorial_is_true() {
+    let Some(desk) = Desk::new() else { return };
+    desk.follow("tutorial.md");
 }
 
 #[test]

@@ -96,6 +96,9 @@ pub struct ItemResult {
     /// The last lines of the program's stderr, where a transcript failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stderr_tail: Vec<String>,
+    /// When Gradescope shows it to students, if the suite says so.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub visibility: Option<String>,
     /// The items of a suite in a suite.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub items: Vec<ItemResult>,
@@ -126,6 +129,33 @@ impl ItemResult {
             stderr_tail: Vec::new(),
             items: Vec::new(),
             runs: Vec::new(),
+            visibility: None,
+        }
+    }
+
+    /// Itself, or all items below it if it is a suite.
+    #[must_use]
+    pub fn leaves(&self) -> Vec<&Self> {
+        match self.items.is_empty() {
+            true => vec![self],
+            false => self.items.iter().flat_map(Self::leaves).collect(),
+        }
+    }
+
+    /// Its first run that is not valid, unless the item holds.
+    #[must_use]
+    pub fn failed_run(&self) -> Option<&VerdictDocument> {
+        let failed = self.runs.iter().find(|run| run.verdict != Verdict::Valid);
+        failed.filter(|_| self.verdict != Verdict::Valid)
+    }
+
+    /// By what it failed, without anything that is particular to one program.
+    #[must_use]
+    pub fn kind_of_failure(&self) -> &str {
+        match self.failed_run() {
+            Some(run) => run.cause(),
+            None if self.cause.is_empty() || !self.mismatches.is_empty() => &self.id,
+            None => &self.cause,
         }
     }
 }

@@ -3,6 +3,7 @@
 //! Field names are stable. `schemas/` holds the JSON Schemas generated from these types.
 
 pub mod check;
+mod class;
 mod environment;
 mod evidence;
 mod grade;
@@ -14,13 +15,14 @@ mod verdict;
 
 pub use check::{CheckDocument, CheckedOp};
 pub use checker::run::{LatencyMs, MessageCounts, OpCounts};
+pub use class::{ClassDocument, SharedMistake, Submission};
 pub use environment::{EnvironmentDocument, FileRole, Harness, Processor, ProgramFile};
 pub use evidence::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep};
 pub use grade::{GradeDocument, ItemResult, Mismatch};
 pub use several::TestsDocument;
 pub use stats::{LinkCounts, Stats};
+pub use suite_check::{CheckedItem, SuiteCheckDocument};
 pub use verdict::{Level, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]
 pub(crate) mod sample;
-pub use suite_check::{CheckedItem, SuiteCheckDocument};

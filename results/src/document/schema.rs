@@ -3,10 +3,22 @@
 use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
 use serde_json::Value;
 
-use super::{CheckDocument, EnvironmentDocument, GradeDocument, TestsDocument, VerdictDocument};
+use super::{
+    CheckDocument, ClassDocument, EnvironmentDocument, GradeDocument, TestsDocument,
+    VerdictDocument,
+};
+use crate::campaign::CampaignDocument;
 
 /// The names of the documents that have a schema.
-pub const NAMES: &[&str] = &["verdict", "tests", "grade", "environment", "check"];
+pub const NAMES: &[&str] = &[
+    "verdict",
+    "tests",
+    "grade",
+    "environment",
+    "check",
+    "class",
+    "campaign-result",
+];
 
 /// The schema with this name, as pretty JSON with a newline at its end.
 #[must_use]
@@ -19,6 +31,8 @@ pub fn schema_by_name(name: &str) -> Option<String> {
             EnvironmentDocument::SCHEMA,
         )),
         "check" => Some(schema_of::<CheckDocument>(CheckDocument::SCHEMA)),
+        "class" => Some(schema_of::<ClassDocument>(ClassDocument::SCHEMA)),
+        "campaign-result" => Some(schema_of::<CampaignDocument>(CampaignDocument::SCHEMA)),
         _ => None,
     }
 }

@@ -68,6 +68,19 @@ pub struct VerdictDocument {
 }
 
 impl VerdictDocument {
+    /// By what it failed: the first anomaly of the check at fault, or that check; empty if valid.
+    #[must_use]
+    pub fn cause(&self) -> &str {
+        match Self::at_fault(&self.checks) {
+            _ if self.verdict == Verdict::Valid => "",
+            Some(check) => check
+                .anomalies
+                .first()
+                .map_or(&check.name, |anomaly| &anomaly.kind),
+            None => "undecided",
+        }
+    }
+
     /// The name of the format.
     pub const SCHEMA: &'static str = "splitbrain/verdict/1";
 

@@ -49,6 +49,22 @@ pub fn grade_as_junit(grade: &GradeDocument) -> Result<String, SerializeError> {
     report(suite)
 }
 
+/// A class or a campaign as a test suite: one case per submission or cell.
+pub fn report_as_junit(all: &super::Report) -> Result<String, SerializeError> {
+    let mut suite = TestSuite::new(all.name.as_str());
+    for one in &all.cases {
+        let text = format!("{}\n\n{}\n{}", one.note, one.details, one.replay);
+        let mut case = TestCase::new(
+            visible(&one.name),
+            status(one.verdict, &one.note, one.verdict.word(), &text),
+        );
+        case.set_classname(all.name.as_str())
+            .set_time(duration(one.time_s));
+        suite.add_test_case(case);
+    }
+    report(suite)
+}
+
 fn report(suite: TestSuite) -> Result<String, SerializeError> {
     let mut report = Report::new("splitbrain");
     if let Some(time) = suite.time {

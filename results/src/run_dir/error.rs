@@ -69,6 +69,12 @@ pub enum RunDirError {
         /// The file.
         path: PathBuf,
     },
+    /// The directory holds no result of any kind.
+    #[error("{} has no result of a run, a grading or a campaign. `splitbrain list runs` shows the runs there are", path.display())]
+    NoResult {
+        /// The directory.
+        path: PathBuf,
+    },
     /// The directory holds no run.
     #[error(
         "{} is not the directory of a run: it has no plan.json. `splitbrain list runs` shows the \
@@ -94,24 +100,24 @@ impl RunDirError {
             }
             Self::Read { .. } => Exit::Io,
             Self::Parse { .. } | Self::Changed { .. } => Exit::BadData,
-            Self::NoRun { .. } => Exit::NoInput,
+            Self::NoRun { .. } | Self::NoResult { .. } => Exit::NoInput,
         }
     }
 
     /// For `map_err`: a file or directory could not be created.
-    pub(super) fn create(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
+    pub(crate) fn create(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |source| Self::Create { path, source }
     }
 
     /// For `map_err`: a file could not be written.
-    pub(super) fn write(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
+    pub(crate) fn write(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |source| Self::Write { path, source }
     }
 
     /// For `map_err`: a file could not be read.
-    pub(super) fn read(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
+    pub(crate) fn read(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |source| Self::Read { path, source }
     }

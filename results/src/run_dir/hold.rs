@@ -13,6 +13,14 @@ pub struct Hold {
 }
 
 impl Hold {
+    /// Whether a command is writing this directory.
+    #[must_use]
+    pub fn is_taken(path: &Path) -> bool {
+        File::open(path).is_ok_and(|directory| {
+            matches!(directory.try_lock_shared(), Err(TryLockError::WouldBlock))
+        })
+    }
+
     /// Creates the directory if necessary, and locks it.
     ///
     /// # Errors

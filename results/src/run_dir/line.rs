@@ -103,7 +103,7 @@ impl<'a> JournalLine<'a> {
     }
 
     /// The message id of a line, without parsing the rest.
-    pub(super) fn message_id_of(line: &[u8]) -> Option<u64> {
+    pub(crate) fn message_id_of(line: &[u8]) -> Option<u64> {
         let rest = line.strip_prefix(b"{\"time\":")?;
         let comma = rest.iter().position(|b| !b.is_ascii_digit())?;
         let digits = rest[comma..].strip_prefix(b",\"id\":")?;

@@ -4,6 +4,7 @@
 //! `journal.jsonl.zst` and `nodes/` during the run, and last, atomically, `verdict.json`.
 
 mod error;
+mod files;
 mod history;
 mod hold;
 mod journal;
@@ -13,18 +14,19 @@ mod place;
 mod tail;
 mod tree;
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 pub use error::RunDirError;
+use files::read_text;
+pub use files::{read_json, write_atomically, write_json};
 pub use history::{HistoryReader, HistoryWriter};
 pub use hold::Hold;
 pub use journal::{JournalReader, JournalWriter, hash_of_journal};
 pub use line::{JournalEvent, JournalLine};
 pub use lookup::Wanted;
+pub(crate) use place::RUN_FILES;
 pub use tail::tail_of;
 pub use tree::{make_ours, remove_tree};
 
@@ -72,7 +74,10 @@ impl RunDir {
     ) -> Result<Self, RunDirError> {
         let path = place::make_unique(root, workload, now, seed)?;
         place::point_latest(root, &path);
-        Ok(Self { path, _hold: None })
+        Ok(Self {
+            _hold: Some(Hold::take(&path)?),
+            path,
+        })
     }
 
     /// Points `<root>/latest` to a run of a suite, whose directory is below that of the suite.
@@ -139,7 +144,7 @@ impl RunDir {
 
     /// Writes the plan. This must precede the start of any program.
     pub fn write_plan(&self, plan: &impl Serialize) -> Result<(), RunDirError> {
-        self.write_json(PLAN, plan)
+        write_json(&self.path.join(PLAN), plan)
     }
 
     /// Writes the file of a scenario or a workload ([`SCENARIO`], [`WORKLOAD`]), as it is run.
@@ -150,12 +155,12 @@ impl RunDir {
 
     /// The plan's text.
     pub fn read_plan(&self) -> Result<String, RunDirError> {
-        self.read_text(PLAN)
+        read_text(&self.path.join(PLAN))
     }
 
     /// Writes the environment of the run.
     pub fn write_environment(&self, found: &EnvironmentDocument) -> Result<(), RunDirError> {
-        self.write_json(ENVIRONMENT, found)
+        write_json(&self.path.join(ENVIRONMENT), found)
     }
 
     /// Reads the environment of the run; `None` if an earlier version did not write it.
@@ -163,7 +168,7 @@ impl RunDir {
         if !self.path.join(ENVIRONMENT).is_file() {
             return Ok(None);
         }
-        self.read_json(ENVIRONMENT).map(Some)
+        read_json(&self.path.join(ENVIRONMENT)).map(Some)
     }
 
     /// The file of the workload, if it is not part of Splitbrain.
@@ -171,7 +176,7 @@ impl RunDir {
         if !self.path.join(WORKLOAD).exists() {
             return Ok(None);
         }
-        self.read_text(WORKLOAD).map(Some)
+        read_text(&self.path.join(WORKLOAD)).map(Some)
     }
 
     /// Creates the history.
@@ -222,65 +227,23 @@ impl RunDir {
 
     /// Writes the verdict atomically, after everything else.
     pub fn write_verdict(&self, verdict: &VerdictDocument) -> Result<(), RunDirError> {
-        self.write_json(VERDICT, verdict)
+        write_json(&self.path.join(VERDICT), verdict)
     }
 
     /// Writes how a larger run was shrunk to this one.
     pub fn write_shrink(&self, document: &impl Serialize) -> Result<(), RunDirError> {
-        self.write_json(SHRINK, document)
+        write_json(&self.path.join(SHRINK), document)
     }
 
     /// Reads the verdict.
     pub fn read_verdict(&self) -> Result<VerdictDocument, RunDirError> {
-        self.read_json(VERDICT)
+        read_json(&self.path.join(VERDICT))
     }
 
     /// Whether there is a verdict; a run that was killed has none.
     #[must_use]
     pub fn has_verdict(&self) -> bool {
         self.path.join(VERDICT).exists()
-    }
-
-    fn read_json<T: DeserializeOwned>(&self, name: &str) -> Result<T, RunDirError> {
-        let text = self.read_text(name)?;
-        serde_json::from_str(&text).map_err(|source| RunDirError::Parse {
-            path: self.path.join(name),
-            source,
-        })
-    }
-
-    fn read_text(&self, name: &str) -> Result<String, RunDirError> {
-        // A plan has a few bytes for each fault, a verdict quotes a few hundred messages.
-        const MAX_BYTES: u64 = 256 << 20;
-        let path = self.path.join(name);
-        let read = || -> std::io::Result<String> {
-            let metadata = std::fs::metadata(&path)?;
-            let wrong = match (metadata.is_file(), metadata.len()) {
-                (false, _) => "it is no ordinary file",
-                (_, MAX_BYTES..) => "it is larger than any that a run writes",
-                _ => return std::fs::read_to_string(&path),
-            };
-            Err(std::io::Error::new(std::io::ErrorKind::InvalidData, wrong))
-        };
-        read().map_err(RunDirError::read(&path))
-    }
-
-    /// Writes a document atomically: a temporary file is renamed.
-    fn write_json(&self, name: &str, document: &impl Serialize) -> Result<(), RunDirError> {
-        let path = self.path.join(name);
-        let failed = RunDirError::write(&path);
-        let write = || -> std::io::Result<()> {
-            let mut file = tempfile::Builder::new()
-                .prefix(&format!(".{name}."))
-                .permissions(place::readable())
-                .tempfile_in(&self.path)?;
-            let mut text = serde_json::to_vec_pretty(document)?;
-            text.push(b'\n');
-            file.write_all(&text)?;
-            file.persist(&path)?;
-            Ok(())
-        };
-        write().map_err(failed)
     }
 }
 

@@ -287,8 +287,8 @@ fn a_store_that_answers_nothing_is_no_pass() {
         [
             "No write was acknowledged. PUT /kv/{key}: answered 404 `404 page not found`, 1 of 1 \
              times. Does your program use another path or method? Give it in [workload.write].",
-            "No read found a value. All 1 that were answered said that nobody had written the key \
-            , GET /kv/{key}. That may be true: no write was acknowledged.",
+            "No read found a value. All 1 that were answered said that nobody had written the \
+             key, GET /kv/{key}. That may be true: no write was acknowledged.",
         ]
     );
     assert_eq!(consistency.figures["points"], 0);

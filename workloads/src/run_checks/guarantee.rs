@@ -38,11 +38,7 @@ impl GuaranteeMonitor {
         Self {
             name,
             guarantee: what.guarantee,
-            settings: Settings {
-                initial: history.values().number(&what.initial),
-                permits: what.permits,
-                ..Settings::default()
-            },
+            settings: what.settings(history.values()),
             functions: what.functions.clone(),
             history,
             messages: Vec::new(),

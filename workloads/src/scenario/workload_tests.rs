@@ -202,7 +202,7 @@ fn a_workload_has_to_be_named() {
     let other = text("").replace("quorum-kv", "quorumkv");
     let errors = Scenario::parse(&other).expect_err("unknown").to_string();
     assert!(
-        errors.contains("`quorumkv`: did you mean quorum-kv"),
+        errors.contains("expected a text such as \"quorum-kv\""),
         "{errors}"
     );
 }

@@ -48,6 +48,8 @@ pub struct Item {
     pub points: u32,
     /// Its own program, as a path below the directory of programs.
     pub program: Option<String>,
+    /// When Gradescope shows it to students, in its words.
+    pub visibility: Option<String>,
     /// What is done.
     pub kind: ItemKind,
 }
@@ -203,6 +205,7 @@ impl Suite {
                 title: doc.trim_end_matches('.').to_owned(),
                 points: u32::try_from(points).unwrap_or_default(),
                 program: None,
+                visibility: None,
                 kind: match workload.is_http() {
                     true => ItemKind::Cluster(ClusterItem {
                         scenario: options.workload,

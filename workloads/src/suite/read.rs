@@ -51,6 +51,9 @@ struct WrittenItem {
     points: Option<u32>,
     /// Its own program instead of that of --bin: a path below --dir.
     program: Option<String>,
+    /// When Gradescope shows it to students.
+    #[schemars(extend("enum" = ["visible", "hidden", "after_due_date", "after_published"]))]
+    visibility: Option<String>,
     #[serde(flatten)]
     kind: Kind,
 }
@@ -116,6 +119,7 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
                     1
                 }),
                 program: item.program,
+                visibility: item.visibility,
                 kind,
             });
         }

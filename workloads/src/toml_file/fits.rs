@@ -76,6 +76,7 @@ pub(super) fn expected(schema: &Value, value: &DeValue<'_>) -> String {
         Some("array") if !kinds(&schema["items"]).is_empty() => "[[double brackets]]",
         Some("array") => "a list in brackets",
         Some("object") => "a table in [single brackets]",
+        Some("string") if value.as_str().is_some() => "a text",
         Some("string") => "a text in quotes",
         // Of several types: the documentation says which.
         _ => {

@@ -179,6 +179,13 @@ impl At<'_, '_> {
         self.error_in(key, "", message);
     }
 
+    /// The same about the whole table, unless it may only follow from an earlier mistake.
+    pub(crate) fn error_if_first(&mut self, message: &str) {
+        if !self.file.has_errors() {
+            self.error("", message);
+        }
+    }
+
     /// The same, where a text begins in the value.
     pub(crate) fn error_in(&mut self, key: &str, part: &str, message: impl Into<String>) {
         let span = self.table.get_ref().get(key).unwrap_or(&self.table).span();

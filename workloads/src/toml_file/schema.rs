@@ -75,12 +75,13 @@ fn repeat_in_kinds(schema: &mut Schema, mut kinds: Value) {
 
 #[cfg(test)]
 mod tests {
-    use crate::{scenario, suite, workload_file};
+    use crate::{campaign, scenario, suite, workload_file};
 
     /// `UPDATE_SCHEMAS=1` writes the published files anew.
     #[test]
     fn published_schemas_are_these() {
         for (name, schema) in [
+            ("campaign", campaign::schema()),
             ("scenario", scenario::schema()),
             ("suite", suite::schema()),
             ("workload", workload_file::schema()),

@@ -5,8 +5,8 @@ use checker::recorded::{History, Val};
 use checker::{EventKind, Verdict};
 use results::document::{CheckDocument, CheckedOp, check};
 
+use super::args::CheckArgs;
 use super::{End, needed};
-use crate::cli::args::CheckArgs;
 
 /// The document on a judgement; how long it took is filled in by who knows.
 pub(super) fn document(

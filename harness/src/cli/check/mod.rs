@@ -1,5 +1,6 @@
 //! `splitbrain check`: a recorded history, judged.
 
+mod args;
 mod document;
 mod input;
 mod levels;
@@ -20,10 +21,11 @@ use results::Exit;
 use serde_json::json;
 
 use super::Failure;
-use super::args::{CheckArgs, Format};
+use super::args::Format;
 use super::output::{Output, write_file};
 use crate::replay::Recorded;
 use crate::run::recheck;
+pub(super) use args::CheckArgs;
 use document::document;
 
 pub(super) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, Failure> {
@@ -98,10 +100,15 @@ fn judge_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exi
     document.read_s = read_s;
     document.check_s = judging.elapsed().as_secs_f64();
     if let Some(file) = &args.order {
-        write_file(file, &orders(&history, &judgement))?;
+        write_file(file, orders(&history, &judgement))?;
     }
     if let Some(file) = &args.html {
-        write_file(file, &results::render::history_page(&document))?;
+        let linearized =
+            (guarantee.level == checker::Level::Linearizable).then_some((model, &settings));
+        write_file(
+            file,
+            crate::report::history_page(&document, &history, linearized),
+        )?;
     }
     match args.format {
         Format::Human => output.print(&output.history(&document, args.level.is_some()))?,

@@ -3,7 +3,7 @@
 use checker::judge::Undecided;
 use checker::search::Exhausted;
 
-use crate::cli::args::CheckArgs;
+use super::args::CheckArgs;
 
 /// More than this many seconds or megabytes is reported as too much: 12 days, or a terabyte.
 const TOO_MUCH: u64 = 1_000_000;

@@ -7,9 +7,9 @@ use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use checker::judge::{Judgement, ModelKind, Online, Violation};
 use checker::recorded::{History, Read, Reader};
 
+use super::args::CheckArgs;
 use super::{Limits, input, settings};
 use crate::cli::Failure;
-use crate::cli::args::CheckArgs;
 
 /// How much is read at once.
 const BLOCK_BYTES: usize = 1 << 16;

@@ -2,14 +2,16 @@
 
 mod bench;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use results::outcome::Outcome;
 use results::{Exit, VerdictDocument};
 use serde_json::{Value, json};
 
 use super::Failure;
 use super::again::Again;
 use super::args::{Format, ShrinkArgs};
+use super::limit_flags::LimitFlags;
 use super::output::Output;
 use crate::plan::{Plan, PlannedFault};
 use crate::replay::Recorded;
@@ -18,6 +20,27 @@ use crate::shrink::{Row, Shrinker, Size, Target, Trial};
 use bench::{Bench, Out};
 
 pub(super) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, Failure> {
+    shrink(args, output, Some(args.format))
+}
+
+/// Shrinks a run of a campaign, and prints nothing.
+pub(super) fn in_silence(
+    run: &Path,
+    limits: &LimitFlags,
+    output: &Output,
+) -> Result<Exit, Failure> {
+    let args = ShrinkArgs {
+        run: run.to_owned(),
+        out: None,
+        max_runs: 200,
+        max_seconds: 60,
+        format: Format::Json,
+        limits: limits.clone(),
+    };
+    shrink(&args, output, None)
+}
+
+fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<Exit, Failure> {
     let recorded = Recorded::open(&args.run)?;
     let target = target_of(&recorded)?;
     output.say(&format!("Looking for a smaller run in which {target}."));
@@ -47,9 +70,12 @@ pub(super) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, Failure> {
         return Ok(signalled);
     }
     let repeats = bench.repeats(shrinker.best())?;
-    match args.format {
-        Format::Json => output.print(&format!("{:#}\n", document(&shrinker, &verdict)))?,
-        Format::Human => output.print(&report(&shrinker, &verdict, complete, output))?,
+    // The run stands without its page.
+    let _ = crate::report::save_page(&Outcome::of_run(&verdict));
+    match format {
+        None => {}
+        Some(Format::Json) => output.print(&format!("{:#}\n", document(&shrinker, &verdict)))?,
+        Some(Format::Human) => output.print(&report(&shrinker, &verdict, complete, output))?,
     }
     if !repeats {
         output.say(

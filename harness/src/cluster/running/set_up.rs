@@ -46,6 +46,7 @@ impl<'a> Cluster<'a> {
         let place = Place {
             programs,
             logs: &logs,
+            begun,
             cpu_limit,
         };
         let mut members = Vec::new();

@@ -3,7 +3,8 @@
 use checker::Verdict;
 use maud::{Markup, html};
 
-use super::{badge, coded, page};
+use super::frame::{badge, coded, headline, page};
+use super::viewer::viewer;
 use crate::document::CheckDocument;
 use crate::document::check::Violation;
 use crate::quote::shorten;
@@ -12,6 +13,7 @@ use crate::render::sentences::{
 };
 use crate::render::text::counted;
 use crate::render::timeline::svg;
+use crate::trace::Trace;
 
 /// Maximum number of violations shown, one per object, and of undecided objects.
 const MAX_SHOWN: usize = 3;
@@ -22,31 +24,36 @@ const MAX_OPS: usize = 24;
 /// Maximum length of an operation in characters.
 const MAX_CHARS: usize = 160;
 
-/// The HTML report on a history, with a timeline of each violation. At most 200 kB, however long
-/// the history or its values are.
+/// The page of a history: the viewer of its operations, and each violation in steps. The text has
+/// at most 200 kB, however long the history or its values are.
 #[must_use]
-pub fn history_page(check: &CheckDocument) -> String {
-    let page = page_with(check, MAX_SHOWN);
+pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
     // An escaped quote takes six bytes, and a text may consist of nothing else.
-    if page.len() > MAX_BYTES {
-        return page_with(check, 1);
-    }
-    page
+    let whole = Some(explanation(check, MAX_SHOWN)).filter(|text| text.0.len() <= MAX_BYTES);
+    let about = [
+        check.file.clone(),
+        format!("judged as {}", check.model),
+        counted(check.operations, "operation"),
+        counted(check.objects, "object"),
+    ];
+    let body = html! {
+        header.text { (headline(&about, check.verdict, &finding(check).0)) }
+        @if let Some(trace) = trace { (viewer(trace)) }
+        div.text { (whole.unwrap_or_else(|| explanation(check, 1))) }
+    };
+    page(
+        &format!("{}: {}", check.verdict, shorten(&check.file, MAX_CHARS)),
+        &body,
+    )
 }
 
-/// The page with at most this number of violations.
-fn page_with(check: &CheckDocument, shown: usize) -> String {
+/// At most this number of violations, and the levels.
+fn explanation(check: &CheckDocument, shown: usize) -> Markup {
     let more = check.violations.len().saturating_sub(shown);
     let shown = &check.violations[..check.violations.len() - more];
-    let (finding, is_summed_up) = finding(check);
-    let body = html! {
-        h1 { (badge(check.verdict)) " " (coded(&finding)) }
+    let (_, is_summed_up) = finding(check);
+    html! {
         @if !is_summed_up { p { (check.summary) } }
-        p.soft {
-            code { (shorten(&check.file, MAX_CHARS)) } ", judged as " (check.model) ": "
-            (counted(check.operations, "operation")) " of "
-            (counted(check.objects, "object")) "."
-        }
         @if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
             p { "Not all of the file was judged: " (coded(&clipped(error))) }
         }
@@ -56,13 +63,7 @@ fn page_with(check: &CheckDocument, shown: usize) -> String {
         @for object in check.undecided.iter().take(MAX_SHOWN) { p { (coded(&undecided(object))) } }
         @if !check.levels.is_empty() { (levels_of(check)) }
         @if check.verdict == Verdict::Valid { p.soft { (coverage(check)) } }
-    };
-    let title = format!(
-        "{}: {}",
-        check.verdict.word(),
-        shorten(&check.file, MAX_CHARS)
-    );
-    page(&title, &body)
+    }
 }
 
 fn levels_of(check: &CheckDocument) -> Markup {

@@ -89,7 +89,7 @@ fn no_start_of(grade: &GradeDocument, start: &VerdictDocument, style: Style) -> 
 type Cause<'a> = Vec<&'a ItemResult>;
 
 /// Groups the failed items by cause, in the order of the suite.
-fn causes_of(grade: &GradeDocument) -> Vec<Cause<'_>> {
+pub(in crate::render) fn causes_of(grade: &GradeDocument) -> Vec<Cause<'_>> {
     let mut causes: Vec<Cause<'_>> = Vec::new();
     for item in &grade.items {
         if item.verdict == Verdict::Valid {
@@ -124,17 +124,18 @@ fn cause_report(n: usize, cause: &Cause<'_>, style: Style) -> String {
     if n >= MAX_PROVED {
         return head;
     }
-    let run = failed_run_of(item);
-    let mut parts = vec![head, item_proof(item, style)];
-    if let Some(run) = run {
-        parts.push(cause_of(run, style));
-        parts.push(footer_of(run, style));
-    }
-    join(parts)
+    let footer = item.failed_run().map(|run| footer_of(run, style));
+    join(vec![
+        head,
+        item_details(item, style),
+        footer.unwrap_or_default(),
+    ])
 }
 
-fn failed_run_of(item: &ItemResult) -> Option<&VerdictDocument> {
-    item.runs.iter().find(|run| run.verdict != Verdict::Valid)
+/// The evidence of an item: that of its transcript, or of its first run that failed.
+pub(in crate::render) fn item_details(item: &ItemResult, style: Style) -> String {
+    let cause = item.failed_run().map(|run| cause_of(run, style));
+    join(vec![item_proof(item, style), cause.unwrap_or_default()])
 }
 
 /// The expected and the actual output of a transcript, and its stderr.
@@ -247,7 +248,7 @@ fn sum_note_of(grade: &GradeDocument) -> String {
 }
 
 fn details_of(item: &ItemResult, style: Style) -> String {
-    let run = failed_run_of(item);
+    let run = item.failed_run();
     let mut parts = vec![head_of_item(item, run, style), item_proof(item, style)];
     if let Some(run) = run {
         parts.push(failure_report(run, style));

@@ -1,7 +1,9 @@
 //! Reports for terminals.
 
 mod anomaly;
+mod campaign;
 mod check;
+mod class;
 mod grade;
 mod grid;
 mod http;
@@ -12,7 +14,10 @@ mod stats;
 mod suite_check;
 
 pub(super) use anomaly::evidence_of;
+pub use campaign::campaign_report;
 pub use check::history_report;
+pub use class::class_report;
+pub(super) use grade::{causes_of, item_details};
 pub use grade::{full_grade_report, grade_report};
 pub use list::list;
 pub(super) use run::failure_report;

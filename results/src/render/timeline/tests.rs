@@ -160,27 +160,30 @@ fn page(ops: Vec<CheckedOp>, text: &str) -> String {
         why: text.to_owned(),
         steps: Vec::new(),
     };
-    history_page(&CheckDocument {
-        schema: CheckDocument::SCHEMA.to_owned(),
-        verdict: Verdict::Invalid,
-        summary: "No.".to_owned(),
-        file: "h.jsonl".to_owned(),
-        model: "register".to_owned(),
-        level: "linearizable".to_owned(),
-        operations: 10_000,
-        judged: 10_000,
-        objects: 1,
-        methods: [].into(),
-        coverage: check::Coverage::default(),
-        violations: vec![violation; 30],
-        undecided: Vec::new(),
-        levels: vec![level],
-        strongest: Vec::new(),
-        staleness: None,
-        broken_off: Some(text.to_owned()),
-        read_s: 0.0,
-        check_s: 0.0,
-    })
+    history_page(
+        &CheckDocument {
+            schema: CheckDocument::SCHEMA.to_owned(),
+            verdict: Verdict::Invalid,
+            summary: "No.".to_owned(),
+            file: "h.jsonl".to_owned(),
+            model: "register".to_owned(),
+            level: "linearizable".to_owned(),
+            operations: 10_000,
+            judged: 10_000,
+            objects: 1,
+            methods: [].into(),
+            coverage: check::Coverage::default(),
+            violations: vec![violation; 30],
+            undecided: Vec::new(),
+            levels: vec![level],
+            strongest: Vec::new(),
+            staleness: None,
+            broken_off: Some(text.to_owned()),
+            read_s: 0.0,
+            check_s: 0.0,
+        },
+        None,
+    )
 }
 
 #[test]

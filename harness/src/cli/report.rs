@@ -1,0 +1,177 @@
+//! `splitbrain report`: pages and other formats of what was run before, and what differs between two.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use results::outcome::{Document, Outcome};
+use results::render::{self, Case, Report};
+use results::run_dir::REPORT;
+use results::trace::{Extent, Trace};
+use results::{Exit, RunDir, store};
+use serde_json::json;
+
+use super::Failure;
+use super::args::Format;
+use super::output::{Output, write_file};
+use super::report_flags::ReportFlags;
+use super::store::received;
+use crate::report::save_page;
+
+/// `splitbrain report`.
+#[derive(Debug, Args)]
+pub(crate) struct ReportArgs {
+    /// The directories of runs, gradings or campaigns, or runs in one file.
+    #[arg(required = true, value_name = "RUN")]
+    results: Vec<PathBuf>,
+
+    /// Say what differs between two of them; the exit code is 1 if the second is worse anywhere.
+    #[arg(long)]
+    compare: bool,
+
+    /// Write a run as one file (a .tar.zst), which `replay` and `report` take.
+    #[arg(long, value_name = "FILE")]
+    bundle: Option<PathBuf>,
+
+    /// Write a run as a trace for Perfetto.
+    #[arg(long, value_name = "FILE")]
+    perfetto: Option<PathBuf>,
+
+    /// Write a run as a log for ShiViz.
+    #[arg(long, value_name = "FILE")]
+    shiviz: Option<PathBuf>,
+
+    /// What to print on stdout.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
+
+    #[command(flatten)]
+    reports: ReportFlags,
+}
+
+pub(super) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, Failure> {
+    let open = |path: &PathBuf| Ok::<_, Failure>(Outcome::open(&received(path)?)?);
+    let exports_run = [&args.bundle, &args.perfetto, &args.shiviz]
+        .iter()
+        .any(|file| file.is_some());
+    let has_files = exports_run || args.reports.has_files();
+    match (&args.results[..], args.compare) {
+        ([_, _, ..], _) if has_files => {
+            return Err(Failure::usage(
+                "a file holds the report of one result: name only one",
+            ));
+        }
+        ([before, after], true) => {
+            return compare(
+                [Report::of(&open(before)?), Report::of(&open(after)?)],
+                args.format,
+                output,
+            );
+        }
+        (_, true) => {
+            return Err(Failure::usage(
+                "--compare takes two results: splitbrain report --compare A B",
+            ));
+        }
+        (_, false) => {}
+    }
+    for path in &args.results {
+        let outcome = open(path)?;
+        if !has_files {
+            save_page(&outcome)?;
+        }
+        match args.format {
+            Format::Json => output.print(&outcome.to_json()?)?,
+            Format::Human if has_files => {}
+            Format::Human => output.print(&format!("{}\n", outcome.dir.join(REPORT).display()))?,
+        }
+        args.reports.write(&outcome, args.format, output)?;
+        if exports_run {
+            export(args, &outcome)?;
+        }
+    }
+    Ok(Exit::Valid)
+}
+
+fn export(args: &ReportArgs, outcome: &Outcome) -> Result<(), Failure> {
+    let Document::Run(run) = &outcome.document else {
+        return Err(Failure::usage(
+            "--bundle, --perfetto and --shiviz take a single run: `splitbrain list runs` has them",
+        ));
+    };
+    let dir = RunDir::open(&outcome.dir)?;
+    if let Some(file) = args.bundle.as_deref() {
+        let failed = |error| {
+            Failure::new(
+                Exit::CannotCreate,
+                format!("{}: {error}", Path::display(file)),
+            )
+        };
+        store::pack(dir.path(), file).map_err(failed)?;
+    }
+    if let Some(file) = &args.perfetto {
+        write_file(file, Trace::read(&dir, run, Extent::Export)?.to_perfetto())?;
+    }
+    if let Some(file) = &args.shiviz {
+        write_file(file, Trace::read(&dir, run, Extent::Export)?.to_shiviz())?;
+    }
+    Ok(())
+}
+
+/// The cases whose verdicts or points differ, or that fail in another way.
+fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit, Failure> {
+    let [before, after] = reports.map(|report| {
+        report
+            .cases
+            .into_iter()
+            .map(|case| (case.name.clone(), case))
+            .collect::<BTreeMap<_, _>>()
+    });
+    let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+    let rank = |case: &Case| (case.max_points.saturating_sub(case.points), case.verdict);
+    let changes = names.iter().filter_map(|name| {
+        let (old, new) = (before.get(*name), after.get(*name));
+        let change = match (old, new) {
+            (_, None) => "gone",
+            (_, Some(new)) if rank(new) > old.map(rank).unwrap_or_default() => "worse",
+            (None, _) => "new",
+            (Some(old), Some(new)) if rank(new) < rank(old) => "better",
+            (Some(old), Some(new)) if rank(new).0 > 0 && old.note != new.note => "other",
+            _ => return None,
+        };
+        Some((*name, change, old, new))
+    });
+    let changes: Vec<_> = changes.collect();
+    let result = |case: &Option<&Case>| {
+        case.map_or(String::new(), |case| match case.max_points {
+            1 => case.verdict.to_string(),
+            most => format!("{} / {most}", case.points),
+        })
+    };
+    let rows = changes.iter().map(|(name, change, old, new)| {
+        vec![
+            (*name).clone(),
+            (*change).to_owned(),
+            result(old),
+            result(new),
+            new.map(|case| case.note.clone()).unwrap_or_default(),
+        ]
+    });
+    let worse = changes.iter().filter(|one| one.1 == "worse").count();
+    output.print(&match format {
+        Format::Json => {
+            let all = changes.iter().map(|(name, change, old, new)| json!({"name": name, "change": change, "before": old, "after": new}));
+            render::to_json(&json!({"schema": "splitbrain/comparison/1", "changes": all.collect::<Vec<_>>()}))?
+        }
+        Format::Human if changes.is_empty() => format!("All {} results are the same.\n", names.len()),
+        Format::Human => {
+            let table = output.table(&["name", "change", "before", "after", "note"], &rows.collect::<Vec<_>>());
+            format!("{table}\n{} of {} differ, {worse} for the worse.\n", changes.len(), names.len())
+        }
+    })?;
+    Ok(if worse > 0 {
+        Exit::Invalid
+    } else {
+        Exit::Valid
+    })
+}

@@ -1,0 +1,103 @@
+//! Builds: a copy of a directory, and a command that runs to its end in it.
+
+use std::path::Path;
+use std::time::Duration;
+use std::{fs, io};
+
+use tokio::sync::mpsc;
+
+use super::{ExitStatus, Limits, NodeEventKind, Program, StderrLog, Supervisor};
+
+/// Directories that no program needs.
+const LEFT_OUT: &[&str] = &[".git", "runs"];
+
+/// Copies files, directories and symbolic links.
+pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let name = entry.file_name();
+        if LEFT_OUT.iter().any(|left_out| name == *left_out) {
+            continue;
+        }
+        let (source, target) = (entry.path(), to.join(&name));
+        let kind = entry.file_type()?;
+        if kind.is_dir() {
+            copy_tree(&source, &target)?;
+        } else if kind.is_symlink() {
+            std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
+        } else if kind.is_file() {
+            fs::copy(&source, &target)?;
+        }
+    }
+    Ok(())
+}
+
+/// A command that did not exit with 0.
+pub(crate) struct Unfinished {
+    pub(crate) why: String,
+    pub(crate) status: Option<ExitStatus>,
+    /// The last lines of stdout and of stderr.
+    pub(crate) output: Vec<String>,
+}
+
+/// Runs a command with a limit of processor time. Its output goes to `logs`, under its name.
+pub(crate) async fn run_to_end(
+    program: &Program,
+    name: &str,
+    logs: &Path,
+    cpu: Duration,
+) -> Result<(), Unfinished> {
+    let (sender, mut events) = mpsc::channel(64);
+    let failed = |error: io::Error| Unfinished {
+        why: error.to_string(),
+        status: None,
+        output: Vec::new(),
+    };
+    let limits = Limits {
+        cpu,
+        ..Limits::default()
+    };
+    let log = StderrLog::open(
+        &logs.join(format!("{name}.stdout.log")),
+        limits.stderr_bytes,
+        limits.stderr_tail_lines,
+    );
+    let mut stdout = log.map_err(failed)?;
+    let names = [name.to_owned()];
+    let supervisor = Supervisor::new(program, logs, &names, limits, sender);
+    let mut supervisor = supervisor.map_err(failed)?;
+    supervisor.start(0);
+    let end = async {
+        while let Some(event) = events.recv().await {
+            match event.kind {
+                NodeEventKind::StartFailed(error) => {
+                    let hint = error.hint().map(|hint| format!("; {hint}"));
+                    return Err(format!("{error}{}", hint.unwrap_or_default()));
+                }
+                NodeEventKind::Exited(exit) => return Ok(exit.status),
+                NodeEventKind::Lines(batch) => {
+                    for line in batch.iter() {
+                        stdout.append(line);
+                        stdout.append(b"\n");
+                    }
+                }
+                _ => {}
+            }
+        }
+        Err("it ended without a word".to_owned())
+    };
+    let ended = end.await;
+    supervisor.shutdown().await;
+    let why = match &ended {
+        Ok(ExitStatus::Code(0)) => return Ok(()),
+        Ok(ExitStatus::Code(code)) => format!("it exited with code {code}"),
+        Ok(_) => "it was ended by a signal".to_owned(),
+        Err(why) => why.clone(),
+    };
+    Err(Unfinished {
+        why,
+        status: ended.ok(),
+        output: [stdout.tail(), supervisor.stderr_tail(0)].concat(),
+    })
+}

@@ -1,0 +1,170 @@
+//! Campaigns: what they find, and that neither shards, nor jobs, nor kills change it.
+
+use std::collections::BTreeSet;
+use std::process::Stdio;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::desk::Desk;
+
+/// A right and a wrong counter, with these keys in `[campaign]`.
+fn counters(head: &str) -> String {
+    format!(
+        "[campaign]\nname = 'c'\n{head}\n\
+         [[program]]\nname = 'right'\nbin = 'splitbrain'\nargs = ['node', 'g-counter']\n\
+         [[program]]\nname = 'wrong'\nbin = 'splitbrain'\nargs = ['node', 'g-counter', '--bug', 'local-only']\n\
+         [[run]]\nworkload = 'g-counter'\nnode_count = 2\ntime_limit = 2\nrate = 20\nrecovery = 3\n\
+         nemesis = ['partition', 'loss']\n"
+    )
+}
+
+/// The id, verdict and journal of each run that has a record.
+fn records(desk: &Desk, dir: &str) -> BTreeSet<String> {
+    let text = desk.text(&format!("cat {dir}/results.jsonl"));
+    let all = text
+        .lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    all.map(|run| format!("{} {} {}", run["id"], run["verdict"], run["journal_hash"]))
+        .collect()
+}
+
+#[test]
+fn the_pages_about_campaigns_and_results_are_true() {
+    for page in ["campaigns.md", "results.md"] {
+        let Some(desk) = Desk::new() else { return };
+        desk.follow(page);
+    }
+}
+
+#[test]
+#[ignore = "takes a minute; `make test` runs it"]
+fn a_campaign_over_the_zoo_finds_every_bug() {
+    let Some(desk) = Desk::new() else { return };
+    let found = desk.json("campaign $ROOT/nodes/zoo.toml");
+    let cells = found["cells"].as_array().expect("cells");
+    assert_eq!(found["void"], false, "{}", found["summary"]);
+    for node in nodes::NODES {
+        for bug in &workloads::workload_by_name(node.name)
+            .expect("a workload")
+            .bugs
+        {
+            let mut own = cells
+                .iter()
+                .filter(|cell| cell["workload"] == bug.node && cell["program"] == bug.name);
+            assert!(own.any(|cell| cell["verdict"] == "invalid"), "{bug:?}");
+        }
+    }
+}
+
+/// As many kills as `KILLS` says; every other one hits the workers too.
+#[test]
+fn kills_lose_nothing_and_a_crowd_changes_nothing() {
+    let Some(desk) = Desk::new() else { return };
+    desk.write("c.toml", &counters("seeds = 12"));
+    let alone = desk.json("campaign c.toml --jobs 1 --out alone");
+    let kills: u64 = std::env::var("KILLS").map_or(10, |kills| kills.parse().expect("a number"));
+    for round in 0..kills / 5 {
+        let (dir, mut done) = (format!("runs/{round}"), BTreeSet::new());
+        let args = format!("campaign c.toml --jobs 3 --out {dir}");
+        for trial in round * 5..(round + 1) * 5 {
+            let mut command = desk.command(&format!("exec splitbrain {args}"));
+            let mut harness = command
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .spawn()
+                .expect("started");
+            #[expect(
+                clippy::disallowed_methods,
+                reason = "picks a moment, waits for nothing"
+            )]
+            std::thread::sleep(Duration::from_micros(trial * 61_803 % 200_000));
+            let workers = format!("$(cat /proc/{0}/task/{0}/children)", harness.id());
+            desk.shell(&format!(
+                "kill -9 {} {}",
+                harness.id(),
+                if trial % 2 == 0 { "" } else { &workers }
+            ));
+            harness.wait().expect("killed");
+            let before = std::mem::replace(&mut done, records(&desk, &dir));
+            assert!(done.is_superset(&before), "trial {trial}");
+            let listed = desk.json("list runs")["count"].as_u64().expect("a count");
+            let counted = desk.text("cat runs/*/results.jsonl | grep -c '\"cell\":[01],'");
+            assert_eq!(listed.to_string(), counted.trim(), "trial {trial}");
+        }
+        assert_eq!(desk.json(&args), alone);
+        assert_eq!(records(&desk, &dir), records(&desk, "alone"));
+    }
+}
+
+#[test]
+fn a_budget_in_time_leaves_runs_out_and_changes_none() {
+    let Some(desk) = Desk::new() else { return };
+    desk.write("timed.toml", &counters("minutes = 0.01"));
+    desk.assert_prints("splitbrain campaign timed.toml --out timed", "not done:");
+    let timed = desk.json("report timed");
+    let most = [0, 1]
+        .map(|cell| timed["cells"][cell]["runs"].as_u64().expect("runs"))
+        .into_iter()
+        .fold(1, u64::max);
+    desk.write("all.toml", &counters(&format!("seeds = {most}")));
+    desk.json("campaign all.toml --out all");
+    assert!(records(&desk, "all").is_superset(&records(&desk, "timed")));
+    desk.assert_prints(
+        "splitbrain merge all timed; echo $?",
+        "has another plan ... 65",
+    );
+}
+
+#[test]
+fn controls_do_not_count_but_can_make_it_void() {
+    let Some(desk) = Desk::new() else { return };
+    for (head, expected) in [
+        (
+            "must_fail = 'wrong'",
+            "valid: 0 of 2 runs failed. ... exit 0",
+        ),
+        ("must_fail = 'right'", "void: ... exit 3"),
+        ("must_pass = 'wrong'", "void: ... exit 3"),
+        (
+            "max_failure_rate = 1",
+            "valid: 2 of 4 runs failed. ... exit 0",
+        ),
+    ] {
+        desk.write("c.toml", &counters(&format!("seeds = 2\n{head}")));
+        desk.assert_prints("splitbrain campaign c.toml; echo exit $?", expected);
+    }
+}
+
+#[test]
+fn a_solid_failure_is_shrunk_and_a_flaky_one_is_named() {
+    let Some(desk) = Desk::new() else { return };
+    let once = format!(
+        "#!/bin/sh\nmkdir {} && exit 1\nexec splitbrain node g-counter\n",
+        desk.file("once").display()
+    );
+    desk.write("once.sh", &once);
+    desk.write(
+        "c.toml",
+        &counters("seeds = 1\nshrink = true\n[[program]]\nname = 'once'\nbin = './once.sh'"),
+    );
+    let cells = desk.json("campaign c.toml --out c")["cells"].take();
+    assert_eq!(
+        [0, 1, 2].map(|at| format!("{} {}", cells[at]["invalid"], cells[at]["flaky"])),
+        ["1 1", "0 0", "1 0"]
+    );
+    desk.assert_prints(
+        "splitbrain replay c/runs/*-shrunk",
+        "The replay is the same",
+    );
+}
+
+#[test]
+fn the_commands_for_gitlab_shard_and_merge() {
+    let Some(desk) = Desk::new() else { return };
+    desk.write("c.toml", &counters("seeds = 2"));
+    let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
+        job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }
+        job campaign 1; job campaign 2; job merge; cat junit.xml";
+    desk.assert_prints(script, "invalid: 2 of 4 runs failed. ... failures=\"1\"");
+}

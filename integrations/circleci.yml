@@ -1,0 +1,26 @@
+# A campaign in four shards on CircleCI. SPLITBRAIN_WHEEL is the path or address of the wheel.
+version: 2.1
+jobs:
+  shards:
+    docker: [{ image: "python:3" }]
+    parallelism: 4
+    steps:
+      - checkout
+      - run: pip install "$SPLITBRAIN_WHEEL"
+      # The merge has the verdict, and notices a shard that has not ended.
+      - run: splitbrain campaign campaign.toml --shard auto --out "shards/$CIRCLE_NODE_INDEX" || true
+      - persist_to_workspace: { root: ., paths: [shards] }
+  merge:
+    docker: [{ image: "python:3" }]
+    steps:
+      - checkout
+      - attach_workspace: { at: . }
+      - run: pip install "$SPLITBRAIN_WHEEL"
+      - run: splitbrain merge shards/* --out merged --junit junit.xml
+      - store_test_results: { path: junit.xml }
+      - store_artifacts: { path: merged }
+workflows:
+  campaign:
+    jobs:
+      - shards
+      - merge: { requires: [shards] }

@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""Packs a binary of this machine's architecture: package.py BINARY DIRECTORY [archive|wheel|deb]..."""
+import base64
+import gzip
+import hashlib
+import platform
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import zipfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+LICENCES = sorted(ROOT.glob("LICENSE-*"))
+SUMMARY = "Finds out whether a distributed program is right"
+MACHINE = platform.machine()
+DEBIAN_MACHINE = {"x86_64": "amd64", "aarch64": "arm64"}[MACHINE]
+
+
+def archive(binary, _version):
+    """Its name has no version, so that the latest release has one address."""
+    path = binary.with_name(f"splitbrain-{MACHINE}-linux.tar.gz")
+    with tarfile.open(path, "w:gz") as packed:
+        for file in [binary, *LICENCES]:
+            packed.add(file, file.name)
+    return path
+
+
+def wheel(binary, version):
+    """The binary is the only script of the wheel. It is static, so it fits every libc."""
+    systems = [f"manylinux_2_17_{MACHINE}", f"musllinux_1_1_{MACHINE}"]
+    name = f"splitbrain-{version}"
+    tags = "".join(f"Tag: py3-none-{system}\n" for system in systems)
+    files = {
+        f"{name}.data/scripts/splitbrain": binary.read_bytes(),
+        f"{name}.dist-info/WHEEL": f"Wheel-Version: 1.0\nRoot-Is-Purelib: false\n{tags}".encode(),
+        f"{name}.dist-info/METADATA": (
+            f"Metadata-Version: 2.1\nName: splitbrain\nVersion: {version}\nSummary: {SUMMARY}\n"
+            "License: MIT OR Apache-2.0\nDescription-Content-Type: text/markdown\n\n"
+        ).encode() + (ROOT / "README.md").read_bytes(),
+        **{f"{name}.dist-info/{file.name}": file.read_bytes() for file in LICENCES},
+    }
+    record = ""
+    for inner, data in files.items():
+        digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).decode().rstrip("=")
+        record += f"{inner},sha256={digest},{len(data)}\n"
+    files[f"{name}.dist-info/RECORD"] = f"{record}{name}.dist-info/RECORD,,\n"
+    path = binary.with_name(f"{name}-py3-none-{'.'.join(systems)}.whl")
+    with zipfile.ZipFile(path, "w") as packed:
+        for inner, data in files.items():
+            entry = zipfile.ZipInfo(inner)
+            entry.external_attr = (0o100755 if "/scripts/" in inner else 0o100644) << 16
+            packed.writestr(entry, data, zipfile.ZIP_DEFLATED)
+    return path
+
+
+def deb(binary, version):
+    """With the manual page and completions."""
+    def printed(*args):
+        return subprocess.check_output([binary, *args])
+
+    files = {
+        "DEBIAN/control": (
+            f"Package: splitbrain\nVersion: {version}\nArchitecture: {DEBIAN_MACHINE}\nSection: devel\n"
+            f"Priority: optional\nMaintainer: The Splitbrain authors\nSuggests: python3\nDescription: {SUMMARY}\n"
+        ).encode(),
+        "usr/bin/splitbrain": binary.read_bytes(),
+        "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed("man"), mtime=0),
+        "usr/share/bash-completion/completions/splitbrain": printed("completions", "bash"),
+        "usr/share/doc/splitbrain/copyright": b"\n".join(file.read_bytes() for file in LICENCES),
+    }
+    path = binary.with_name(f"splitbrain_{version}_{DEBIAN_MACHINE}.deb")
+    with tempfile.TemporaryDirectory() as scratch:
+        tree = Path(scratch, "tree")
+        for inner, data in files.items():
+            (tree / inner).parent.mkdir(parents=True, exist_ok=True)
+            (tree / inner).write_bytes(data)
+        shutil.copymode(binary, tree / "usr/bin/splitbrain")
+        subprocess.check_output(["dpkg-deb", "--root-owner-group", "-Zxz", "--build", tree, path])
+    return path
+
+
+def main(built, directory, *wanted):
+    binary = Path(directory).resolve() / "splitbrain"
+    binary.parent.mkdir(parents=True, exist_ok=True)
+    subprocess.check_call(["strip", "-o", binary, built])
+    version = subprocess.check_output([binary, "--version"], text=True).split()[1]
+    packages = [pack(binary, version) for pack in (archive, wheel, deb) if not wanted or pack.__name__ in wanted]
+    sums = "".join(f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in packages)
+    binary.with_name(f"splitbrain-{MACHINE}-linux.sha256").write_text(sums)
+    for path in [binary, *packages]:
+        print(f"{path.stat().st_size / 1e6:5.1f} MB  {directory}/{path.name}")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:]) if len(sys.argv) > 2 else sys.exit(__doc__)

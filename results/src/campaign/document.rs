@@ -1,0 +1,302 @@
+//! `splitbrain/campaign/1`: the verdict of a campaign.
+
+use std::collections::BTreeMap;
+
+use checker::Verdict;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::records::{Cell, Records, RunRecord, Shard};
+
+/// What `campaign --format json` and `merge --format json` print.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct CampaignDocument {
+    /// The name and version of this format.
+    pub schema: String,
+    /// The campaign's name.
+    pub name: String,
+    /// All cells together; unknown if a control misbehaves.
+    pub verdict: Verdict,
+    /// Why, in a sentence.
+    pub summary: String,
+    /// Whether a control misbehaved.
+    pub void: bool,
+    /// A hash of what was to be run.
+    pub plan_hash: String,
+    /// A hash of the ids, verdicts and journals of all runs that were done.
+    pub results_hash: String,
+    /// Programs by options, without the controls.
+    pub cells: Vec<CellResult>,
+    /// The programs that must fail and must pass.
+    pub controls: Vec<ControlResult>,
+}
+
+/// The runs of one program with one set of options.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct CellResult {
+    /// Which.
+    #[serde(flatten)]
+    pub cell: Cell,
+    /// Invalid if more runs failed than may.
+    pub verdict: Verdict,
+    /// Number of runs that were done.
+    pub runs: usize,
+    /// Of these, the invalid ones.
+    pub invalid: usize,
+    /// The undecided ones.
+    pub unknown: usize,
+    /// The invalid ones that were not so a second time.
+    pub flaky: usize,
+    /// The runs that were not done: first and last of each range, counted from 1.
+    pub not_done: Vec<[u32; 2]>,
+    /// The first run for each cause, invalid ones before unknown ones.
+    pub failures: Vec<Failure>,
+}
+
+/// The first run of a cell that failed by a cause.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Failure {
+    /// The anomaly or check.
+    pub cause: String,
+    /// Which run of the cell, from 1.
+    pub after_seeds: u32,
+    /// Its seed.
+    pub seed: String,
+    /// Its id; it is kept in `runs/ID` of the campaign's directory.
+    pub id: String,
+    /// What happened.
+    pub summary: String,
+}
+
+/// How a control did on a workload.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ControlResult {
+    /// The program's name.
+    pub program: String,
+    /// The workload.
+    pub workload: String,
+    /// Whether it must fail, or else pass.
+    pub must_fail: bool,
+    /// Whether it did; not known as long as further runs can decide that.
+    pub behaves: Option<bool>,
+}
+
+impl CampaignDocument {
+    /// The name of the format.
+    pub const SCHEMA: &'static str = "splitbrain/campaign/1";
+
+    /// Judges a campaign, or a shard by its own runs. Takes time in proportion to the plan.
+    #[must_use]
+    pub fn of(records: &Records) -> Self {
+        let manifest = &records.manifest;
+        let all = (0..manifest.cells.len()).map(|cell| CellResult::of(records, cell));
+        let (controls, mut cells): (Vec<_>, Vec<_>) =
+            all.partition(|one| one.cell.control.is_some());
+        cells.retain(|one| one.runs > 0 || !one.not_done.is_empty());
+        let controls = controls_of(&controls);
+        let sum = |count: fn(&CellResult) -> usize| cells.iter().map(count).sum::<usize>();
+        let mut verdict = Verdict::merge(cells.iter().map(|one| one.verdict));
+        let mut summary = format!(
+            "{} of {} runs failed",
+            sum(|one| one.invalid),
+            sum(|one| one.runs)
+        );
+        match sum(|one| one.unknown) {
+            0 => summary += ".",
+            unknown => summary += &format!(", and {unknown} could not be decided."),
+        }
+        if let Some(lack) = lack(records, &cells, &controls) {
+            verdict = verdict.max(Verdict::Unknown);
+            summary += &format!(" {lack}");
+        }
+        let misbehaving = controls
+            .iter()
+            .find(|control| control.behaves == Some(false));
+        if let Some(ControlResult {
+            program,
+            workload,
+            must_fail,
+            ..
+        }) = misbehaving
+        {
+            let what = match must_fail {
+                true => {
+                    "must fail and did not, so these runs may be too short or too calm to find anything"
+                }
+                false => {
+                    "must pass and did not, so these options or this machine may fail any program"
+                }
+            };
+            (verdict, summary) = (
+                Verdict::Unknown,
+                format!("The campaign is void: on {workload}, `{program}` {what}."),
+            );
+        }
+        let mut hasher = blake3::Hasher::new();
+        for run in records.runs.values() {
+            hasher.update(format!("{} {} {}\n", run.id, run.verdict, run.journal_hash).as_bytes());
+        }
+        Self {
+            schema: Self::SCHEMA.to_owned(),
+            name: manifest.name.clone(),
+            verdict,
+            summary,
+            void: misbehaving.is_some(),
+            plan_hash: manifest.plan_hash.clone(),
+            results_hash: format!("blake3:{}", hasher.finalize()),
+            cells,
+            controls,
+        }
+    }
+}
+
+/// What keeps a campaign from being complete.
+fn lack(records: &Records, cells: &[CellResult], controls: &[ControlResult]) -> Option<String> {
+    const NAMED: usize = 10;
+    let (manifest, missing) = (&records.manifest, records.manifest.missing_shards());
+    let is_open =
+        manifest.shard == Shard::WHOLE && controls.iter().any(|one| one.behaves.is_none());
+    let lacks_runs =
+        |one: &CellResult| one.runs == 0 || !manifest.is_timed && !one.not_done.is_empty();
+    if missing == [manifest.shard] {
+        Some("It has not come to its end; the same command goes on with it.".to_owned())
+    } else if !missing.is_empty() {
+        let names: Vec<String> = missing.iter().take(NAMED).map(Shard::to_string).collect();
+        let more = if missing.len() > NAMED {
+            " and more"
+        } else {
+            ""
+        };
+        Some(format!(
+            "Shards are missing or have not ended: {}{more}.",
+            names.join(", ")
+        ))
+    } else {
+        (is_open || cells.iter().any(lacks_runs)).then(|| "Runs are missing.".to_owned())
+    }
+}
+
+fn controls_of(cells: &[CellResult]) -> Vec<ControlResult> {
+    let mut groups: BTreeMap<_, Vec<&CellResult>> = BTreeMap::new();
+    for one in cells {
+        let must_fail = one.cell.control == Some(Verdict::Invalid);
+        groups
+            .entry((&one.cell.workload, must_fail, &one.cell.program))
+            .or_default()
+            .push(one);
+    }
+    let results = groups
+        .into_iter()
+        .map(|((workload, must_fail, program), cells)| {
+            let is_complete = cells
+                .iter()
+                .all(|one| one.runs == one.cell.planned as usize);
+            let has_passed = cells.iter().any(|one| one.runs > one.unknown);
+            let behaves = match cells.iter().any(|one| one.invalid > 0) {
+                true => Some(must_fail),
+                false => is_complete.then_some(has_passed && !must_fail),
+            };
+            ControlResult {
+                program: program.clone(),
+                workload: workload.clone(),
+                must_fail,
+                behaves,
+            }
+        });
+    results.collect()
+}
+
+impl CellResult {
+    fn of(records: &Records, number: usize) -> Self {
+        let (manifest, all) = (&records.manifest, records.of_cell(number));
+        let cell = manifest.cells[number].clone();
+        let with = |verdict| all.clone().filter(move |run| run.verdict == verdict);
+        let (runs, invalid, unknown) = (
+            all.clone().count(),
+            with(Verdict::Invalid).count(),
+            with(Verdict::Unknown).count(),
+        );
+        let (mut not_done, mut done, mut in_gap) =
+            (Vec::<[u32; 2]>::new(), all.clone().peekable(), false);
+        for run in 0..cell.planned {
+            match not_done.last_mut() {
+                _ if done.next_if(|done| done.number == run).is_some() => in_gap = false,
+                _ if !manifest.shard.has(number, run) => {}
+                Some([_, last]) if in_gap => *last = run + 1,
+                _ => {
+                    not_done.push([run + 1; 2]);
+                    in_gap = true;
+                }
+            }
+        }
+        let mut failures: Vec<Failure> = Vec::new();
+        for run in with(Verdict::Invalid).chain(with(Verdict::Unknown)) {
+            if failures.iter().all(|known| known.cause != run.cause) {
+                let RunRecord {
+                    cause,
+                    seed,
+                    id,
+                    summary,
+                    ..
+                } = run.clone();
+                failures.push(Failure {
+                    cause,
+                    after_seeds: run.number + 1,
+                    seed,
+                    id,
+                    summary,
+                });
+            }
+        }
+        // A shard fails only by what no other shard can make up for.
+        let of = if manifest.is_timed {
+            runs
+        } else {
+            cell.planned as usize
+        };
+        let allowed = (cell.max_failure_rate * of as f64 + 1e-9) as usize;
+        let is_partial = runs == unknown || !manifest.is_timed && !not_done.is_empty();
+        let verdict = match (invalid > allowed, invalid + unknown > allowed || is_partial) {
+            (true, _) => Verdict::Invalid,
+            (false, true) => Verdict::Unknown,
+            (false, false) => Verdict::Valid,
+        };
+        Self {
+            cell,
+            verdict,
+            runs,
+            invalid,
+            unknown,
+            flaky: all.filter(|run| run.flaky).count(),
+            not_done,
+            failures,
+        }
+    }
+
+    /// Its first failure, flaky runs, and what was not done.
+    #[must_use]
+    pub fn note(&self) -> String {
+        let first = self.failures.first().map(|first| match first.after_seeds {
+            1 => format!("{} after 1 seed", first.cause),
+            seeds => format!("{} after {seeds} seeds", first.cause),
+        });
+        let flaky = (self.flaky > 0).then(|| format!("{} flaky", self.flaky));
+        let ranges = self
+            .not_done
+            .iter()
+            .take(3)
+            .map(|[first, last]| match first == last {
+                true => first.to_string(),
+                false => format!("{first} to {last}"),
+            });
+        let ranges: Vec<String> = ranges
+            .chain(self.not_done.get(3).map(|_| "...".to_owned()))
+            .collect();
+        let not_done = (!ranges.is_empty()).then(|| format!("not done: {}", ranges.join(", ")));
+        [first, flaky, not_done]
+            .into_iter()
+            .flatten()
+            .collect::<Vec<_>>()
+            .join("; ")
+    }
+}

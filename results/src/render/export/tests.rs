@@ -1,0 +1,140 @@
+//! Each format against the rules of its consumer, with texts of a hostile program.
+
+use checker::Verdict;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::document::sample;
+use crate::outcome::{Document, Outcome};
+
+const HOSTILE: &str = "=1,\"x\" # SKIP | <img>\n  ::error::x\r##[error]```\nok 9 %0A";
+
+fn hostile(count: usize) -> Report {
+    let mut report = Report::of(&Outcome::of_run(&sample::invalid()));
+    let mut case = report
+        .cases
+        .iter()
+        .find(|case| !case.witness.is_empty())
+        .expect("evidence")
+        .clone();
+    [case.name, case.note, case.details, case.witness[0].body] = [HOSTILE; 4].map(String::from);
+    report.cases = vec![case; count];
+    report
+}
+
+fn assert_valid(text: &str, schema: &Value) -> Value {
+    let document = serde_json::from_str(text).expect("JSON");
+    jsonschema::validate(schema, &document).expect("valid");
+    document
+}
+
+#[test]
+fn gradescope_gets_scores_and_visibilities() {
+    let mut grade = sample::grade();
+    grade.items[0].visibility = Some("after_due_date".to_owned());
+    let report = Report::of(&Outcome {
+        dir: "".into(),
+        document: Document::Grade(grade.clone()),
+    });
+    let test = json!({"additionalProperties": false, "required": ["score", "max_score"], "properties": {
+        "score": {"type": "number"}, "max_score": {"type": "number"}, "status": {"enum": ["passed", "failed"]},
+        "name": {"type": "string"}, "number": {"type": "string"}, "output": {"type": "string"}, "extra_data": {},
+        "visibility": {"enum": ["hidden", "after_due_date", "after_published", "visible"]},
+    }});
+    let schema = json!({"properties": {"tests": {"items": test}, "output": false}});
+    let document = assert_valid(&report.to_gradescope(), &schema);
+    assert_eq!(document["score"], grade.points);
+    assert_eq!(document["tests"][0]["visibility"], "after_due_date");
+    let points = format!(
+        r#"{{"maxPoints":{},"totalPoints":{}}}"#,
+        grade.max_points, grade.points
+    );
+    assert!(
+        report
+            .to_classroom()
+            .ends_with(&format!("\n::notice title=Autograding report::{points}\n"))
+    );
+}
+
+#[test]
+fn ctrf_has_what_it_requires_and_a_stopped_run_has_not_passed() {
+    let mut run = sample::valid();
+    run.verdict = Verdict::Unknown;
+    let counts = [
+        "tests", "passed", "failed", "skipped", "pending", "other", "start", "stop",
+    ];
+    let schema = json!({"required": ["reportFormat", "specVersion", "results"], "properties": {"results": {
+        "required": ["tool", "summary", "tests"],
+        "properties": {
+            "summary": {"required": counts, "additionalProperties": {"type": "integer"}},
+            "tests": {"items": {"required": ["name", "status", "duration"], "properties": {
+                "status": {"enum": ["passed", "failed", "other"]}, "duration": {"type": "integer"},
+            }}},
+        },
+    }}});
+    let document = assert_valid(
+        &Report::of(&Outcome::of_run(&run)).to_ctrf(1 << 40),
+        &schema,
+    );
+    assert_eq!(document["results"]["summary"]["other"], 1);
+}
+
+#[test]
+fn a_program_cannot_write_commands_of_a_workflow() {
+    let annotations = hostile(30).to_annotations();
+    let lines: Vec<&str> = annotations.split_terminator(['\n', '\r']).collect();
+    assert_eq!(lines.len(), 10);
+    let (title, message) = lines[0]
+        .trim_start_matches("::error title=")
+        .split_once("::")
+        .expect("a command");
+    assert!(title.ends_with("%250A") && !title.contains([':', ',']) && message.starts_with("=1"));
+    let defused = without_commands(HOSTILE);
+    assert!(
+        !defused.contains("##[") && !defused.contains("  ::"),
+        "{defused}"
+    );
+    let json = without_commands(&json!([HOSTILE]).to_string());
+    assert!(!json.contains("##["));
+    assert_eq!(
+        serde_json::from_str::<Value>(&json).ok(),
+        Some(json!([HOSTILE]))
+    );
+}
+
+#[test]
+fn tap_and_csv_keep_their_rows() {
+    let tap = hostile(2).to_tap();
+    let points: Vec<&str> = tap
+        .lines()
+        .skip(2)
+        .filter(|line| !line.starts_with("  "))
+        .collect();
+    assert_eq!(points.len(), 2);
+    assert!(
+        points[1].starts_with(r#"not ok 2 - =1,"x" \# SKIP"#),
+        "{tap}"
+    );
+    let rows: Result<Vec<_>, _> = csv::Reader::from_reader(&hostile(2).to_csv()[..])
+        .records()
+        .collect();
+    let rows = rows.expect("rows of one length");
+    assert!(rows.len() == 2 && rows[0][0].starts_with("'=1,\"x\""));
+}
+
+#[test]
+fn markdown_stays_within_its_limit_and_its_blocks() {
+    assert!(hostile(20_000).to_markdown(1 << 20).len() <= 1 << 20);
+    let text = hostile(1).to_markdown(usize::MAX);
+    let markup: String = text
+        .lines()
+        .filter(|line| !line.starts_with("    "))
+        .collect();
+    assert!(
+        markup.matches("```").count() == 2 && !markup.contains("<img>"),
+        "{text}"
+    );
+    insta::assert_snapshot!(
+        Report::of(&Outcome::of_run(&sample::invalid())).to_markdown(usize::MAX)
+    );
+}

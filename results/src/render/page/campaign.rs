@@ -1,0 +1,165 @@
+//! The page of a campaign. Its size depends on the number of cells, not of runs.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::Verdict;
+use maud::{Markup, html};
+
+use super::frame::{Links, badge, coded, headline, page, table};
+use crate::campaign::{CampaignDocument, CellResult, RUNS, Records};
+use crate::render::text::counted;
+
+/// Number of the slowest runs, and of the flakiest cells.
+const TOP: usize = 5;
+
+/// The page of a campaign; `previous` is the one before it.
+#[must_use]
+pub fn campaign_page(
+    campaign: &CampaignDocument,
+    records: &Records,
+    previous: Option<&CampaignDocument>,
+    links: &Links,
+) -> String {
+    let programs: BTreeSet<&String> = campaign.cells.iter().map(|one| &one.cell.program).collect();
+    let about = [
+        campaign.name.clone(),
+        counted(programs.len() as u64, "program"),
+    ];
+    let cells = campaign.cells.iter().map(|one| html! {
+        (named(one))
+        td { (badge(one.verdict)) }
+        td.number { (one.invalid) " / " (one.runs) }
+        td.wide {
+            (one.note())
+            @for failure in &one.failures {
+                div.soft {
+                    a href=(links.to(format!("{RUNS}/{}", failure.id))) { "seed " (failure.seed) }
+                    " " (coded(&failure.summary))
+                }
+            }
+        }
+    });
+    let controls = campaign.controls.iter().map(|control| {
+        html! {
+            th scope="row" { (control.program) }
+            td { (control.workload) }
+            td { @if control.must_fail { "fail" } @else { "pass" } }
+            td { (control.behaves.map_or("not known yet", |did| if did { "yes" } else { "no" })) }
+        }
+    });
+    let body = html! {
+        div.text {
+            (headline(&about, campaign.verdict, &campaign.summary))
+            @if let Some(previous) = previous { (news(campaign, previous, links)) }
+            (matrix(records))
+            (table("Programs", &["program", "workload", "result", "failed", "first failures"], cells))
+            (extremes(campaign, records))
+            (table("Controls", &["program", "workload", "must", "did it"], controls))
+        }
+    };
+    page(&format!("{}: {}", campaign.verdict, campaign.name), &body)
+}
+
+fn named(one: &CellResult) -> Markup {
+    html! { th scope="row" { (one.cell.program) } td { (one.cell.label()) } }
+}
+
+/// Workloads by faults: how many of the runs failed in which a fault was on.
+fn matrix(records: &Records) -> Markup {
+    let mut counts: BTreeMap<&str, BTreeMap<&str, [u32; 2]>> = BTreeMap::new();
+    for (cell, run) in records.counted() {
+        let row = counts.entry(&cell.workload).or_default();
+        for fault in run
+            .faults
+            .iter()
+            .map(String::as_str)
+            .chain(run.faults.is_empty().then_some(""))
+        {
+            let [failed, all] = row.entry(fault).or_default();
+            (*failed, *all) = (
+                *failed + u32::from(run.verdict == Verdict::Invalid),
+                *all + 1,
+            );
+        }
+    }
+    let faults: BTreeSet<&str> = counts.values().flat_map(BTreeMap::keys).copied().collect();
+    let names = faults
+        .iter()
+        .map(|fault| if fault.is_empty() { "no fault" } else { fault });
+    let head: Vec<&str> = ["workload"].into_iter().chain(names).collect();
+    let rows = counts.iter().map(|(workload, row)| {
+        html! {
+            th scope="row" { (workload) }
+            @for fault in &faults {
+                @if let Some([failed, all]) = row.get(fault) {
+                    @let percent = (100 * failed).div_ceil(*all);
+                    td.rate style={ "--rate:" (percent) } {
+                        b { (percent) " %" } br; (failed) " of " (all)
+                    }
+                } @else { td.soft { "not run" } }
+            }
+        }
+    });
+    table("Failure rates with each fault on", &head, rows)
+}
+
+fn news(campaign: &CampaignDocument, previous: &CampaignDocument, links: &Links) -> Markup {
+    let key = |one: &CellResult, cause: &str| {
+        (one.cell.program.clone(), one.cell.label(), cause.to_owned())
+    };
+    let known: BTreeSet<_> = previous
+        .cells
+        .iter()
+        .flat_map(|one| {
+            one.failures
+                .iter()
+                .map(move |failure| key(one, &failure.cause))
+        })
+        .collect();
+    let all = campaign
+        .cells
+        .iter()
+        .flat_map(|one| one.failures.iter().map(move |failure| (one, failure)));
+    let rows = all
+        .filter(|(one, failure)| !known.contains(&key(one, &failure.cause)))
+        .map(|(one, failure)| {
+            html! {
+                (named(one))
+                td { a href=(links.to(format!("{RUNS}/{}", failure.id))) { (failure.cause) } }
+            }
+        });
+    match rows.clone().next() {
+        Some(_) => table(
+            "New since last time",
+            &["program", "workload", "cause"],
+            rows,
+        ),
+        None => html! { p { "No failure is new since last time." } },
+    }
+}
+
+fn extremes(campaign: &CampaignDocument, records: &Records) -> Markup {
+    let mut flaky: Vec<&CellResult> = campaign.cells.iter().filter(|one| one.flaky > 0).collect();
+    flaky.sort_by_key(|one| Reverse(1000 * one.flaky / one.runs));
+    let flaky = flaky.iter().take(TOP).map(|one| {
+        html! {
+            (named(one)) td.number { (one.flaky) " of " (one.invalid) }
+        }
+    });
+    let mut slow: Vec<_> = records.counted().collect();
+    slow.sort_by_key(|(_, run)| Reverse(run.wall_ms));
+    let slow = slow.iter().take(TOP).map(|(cell, run)| {
+        html! {
+            th scope="row" { (cell.program) }
+            td { (cell.label()) }
+            td { (run.seed) }
+            td { (run.faults.join(", ")) }
+            td.number { (run.wall_ms) " ms" }
+        }
+    });
+    html! {
+        (table("Flakiest", &["program", "workload", "failures that did not repeat"], flaky))
+        (table("Slowest runs", &["program", "workload", "seed", "faults", "time"], slow))
+    }
+}

@@ -1,0 +1,81 @@
+//! The page of a run: the verdict, the checks, and the viewer at the wrong moment.
+
+use std::collections::BTreeSet;
+
+use checker::run::CheckResult;
+use maud::html;
+
+use super::frame::{badge, command, headline, page};
+use super::viewer::viewer;
+use crate::document::VerdictDocument;
+use crate::quote::beginning;
+use crate::render::text::{counted, milliseconds};
+use crate::trace::Trace;
+
+/// The page of a run.
+#[must_use]
+pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
+    let stats = &run.stats;
+    let about = [
+        run.workload.clone(),
+        run.bin.join(" "),
+        counted(run.nodes.len() as u64, "node"),
+        format!("seed {}", run.seed),
+        format!(
+            "{:.1} s, {} time",
+            stats.virtual_s.unwrap_or(stats.wall_s),
+            run.level.word()
+        ),
+    ];
+    let messages = match &stats.links {
+        Some(links) => (links.requests.to_string(), "HTTP requests"),
+        None => (format!("{:.1}", stats.messages.per_op), "messages for each"),
+    };
+    let latency = match stats.latency_ms.p50 {
+        ..0.1 => "< 0.1 ms".to_owned(),
+        median_ms => milliseconds(median_ms),
+    };
+    let figures = [
+        (stats.ops.invoked.to_string(), "operations"),
+        (stats.during_faults.to_string(), "during faults"),
+        messages,
+        (latency, "median latency"),
+    ];
+    let mut checks: Vec<&CheckResult> = run.checks.iter().collect();
+    checks.sort_by_key(|check| std::cmp::Reverse(check.verdict));
+    let body = html! {
+        header.split {
+            div { (headline(&about, run.verdict, &run.summary)) (command(&run.replay)) }
+            div.side {
+                table.checks aria-label="Checks" {
+                    @for check in checks {
+                        tr {
+                            th scope="row" { (check.name) }
+                            td { (badge(check.verdict)) }
+                            td.soft { (found_by(check)) }
+                        }
+                    }
+                }
+                p.figures { @for (figure, what) in figures { span { b { (figure) } " " (what) } } }
+            }
+        }
+        (viewer(trace))
+    };
+    page(
+        &format!("{}: {}, seed {}", run.verdict, run.workload, run.seed),
+        &body,
+    )
+}
+
+/// A check that failed names its anomalies: its sentence stands above.
+fn found_by(check: &CheckResult) -> String {
+    let kinds: BTreeSet<&str> = check
+        .anomalies
+        .iter()
+        .map(|one| one.kind.as_str())
+        .collect();
+    match kinds.is_empty() {
+        true => beginning(&check.summary, 160),
+        false => Vec::from_iter(kinds).join(", "),
+    }
+}

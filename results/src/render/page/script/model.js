@@ -1,0 +1,81 @@
+// The run, as data.rs packs it: columns by message, by step of the journal, and by operation.
+// Times are in microseconds.
+
+const [SEND, DELIVER, DROP, FAULT, NODE] = [0, 1, 2, 3, 4];
+
+async function unpack(base64) {
+  const bytes = Uint8Array.fromBase64?.(base64) ?? Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
+  const stream = new Response(bytes).body.pipeThrough(new DecompressionStream("gzip"));
+  const lines = (await new Response(stream).text()).split("\n");
+  const run = { ...JSON.parse(lines[0]), body: lines.slice(1) };
+  for (const name of ["id", "time", "about", "line", "endLine", "begin", "request"]) {
+    const column = run[name];
+    for (let at = 1; at < column.length; at++) column[at] += column[at - 1];
+  }
+  for (const name of ["kind", "why", "process", "key"]) {
+    const [texts, numbers] = run[name];
+    run[name] = Object.assign((at) => texts[numbers[at]], { texts });
+  }
+  // Nodes and services have a column; a client stands beside the node that it asks.
+  run.columns = run.names.filter((name, at) => at < run.nodeCount || !/^c\d+$/.test(name));
+  run.columnOf = run.names.map((name) => run.columns.indexOf(name));
+  return { ...run, ...fates(run) };
+}
+
+/** By message: the step of its sending, and those at which it and a duplicate of it end. */
+function fates({ id, event, about }) {
+  const [sent, ended, again] = [0, 1, 2].map(() => new Int32Array(id.length).fill(-1));
+  for (let step = 0; step < event.length; step++) {
+    const message = about[step];
+    if (event[step] === SEND) sent[message] = step;
+    else if (event[step] < FAULT) (ended[message] < 0 ? ended : again)[message] = step;
+  }
+  return { sent, ended, again };
+}
+
+const messageAt = (run, step) => (run.event[step] < FAULT ? run.about[step] : -1);
+const endsOf = (run, message) => [run.ended[message], run.again[message]].filter((step) => step >= 0);
+const isOfClient = (run, message) => run.columnOf[run.src[message]] < 0 || run.columnOf[run.dest[message]] < 0;
+const isLost = (run, message) => run.event[run.ended[message]] === DROP;
+const isActive = (fault, time) => fault.begin_us <= time && time <= (fault.end_us ?? Infinity);
+
+/** The positions of those values that a sorted column has. */
+const positions = (column, values) => values.map((value) => rank(column, value)).filter((at, n) => column[at] === values[n]);
+
+/** A body as tokens of JSON. It is never parsed: it may be cut, and numbers must keep their digits. */
+const tokens = (body) => body.match(/"(?:[^"\\]|\\.)*"?|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
+
+/** The type of a message and the values of its other fields. */
+function gist(run, message) {
+  const fields = new Map();
+  let [depth, name] = [0, null];
+  for (const token of tokens(run.body[message].slice(0, 600))) {
+    if ("}]".includes(token)) depth--;
+    if (depth === 1 && token === ",") name = null;
+    else if (depth === 1 && name === null) fields.set((name = token.slice(1, -1)), "");
+    else if (depth > 1 || (depth === 1 && token !== ":")) fields.set(name, fields.get(name) + token);
+    if ("{[".includes(token)) depth++;
+  }
+  if (fields.has("bytes") && ["request", "response"].includes(run.kind(message))) {
+    const parts = ["method", "path", "status", "body"].map((part) => fields.get(part)?.replace(/^"|"$|\\/g, ""));
+    return parts.filter(Boolean).join(" ");
+  }
+  for (const head of ["type", "msg_id", "in_reply_to"]) fields.delete(head);
+  return [run.kind(message), ...fields.values()].join(" ");
+}
+
+/** What became of a message at a step. */
+function fate(run, step) {
+  const message = run.about[step];
+  if (run.event[step] === DROP) return run.why(step) === "lost" ? "lost" : `lost: ${run.why(step)}`;
+  const after = duration(run.time[step] - run.time[run.sent[message]]);
+  return `${step === run.again[message] ? "delivered again" : "delivered"} after ${after}`;
+}
+
+/** A step in a sentence. */
+function described(run, step) {
+  const message = messageAt(run, step);
+  if (message < 0) return (run.event[step] === NODE ? `${run.names[run.about[step]]}: ` : "") + run.why(step);
+  const what = `${run.names[run.src[message]]} to ${run.names[run.dest[message]]}: ${gist(run, message)}`;
+  return run.event[step] === SEND ? what : `${what}, ${fate(run, step)}`;
+}

@@ -1,0 +1,70 @@
+// The rows of the diagram. A row is an event, not a time: in virtual time a hundred messages share a
+// microsecond. What is not shown is folded, as in a diff.
+
+/** Number of steps that open at each end of a fold. */
+const UNFOLDED = 20;
+/** A fold with fewer messages gets no row: it would only push the evidence apart. */
+const LEAST_FOLDED = 8;
+
+/** A client's message and a connection arrive at once, so their sending is their only row. */
+const isInstant = (run, message) => isOfClient(run, message) || (run.kind(message) === "connection" && !isLost(run, message));
+const hasRow = (run, step) => run.event[step] !== DELIVER || !isInstant(run, run.about[step]);
+
+/** Shows a step, and the other steps of its message. */
+function show(run, shown, step) {
+  const message = messageAt(run, step);
+  for (const other of message < 0 ? [step] : [run.sent[message], ...endsOf(run, message)]) shown[other] = 1;
+}
+
+/** The steps of an anomaly's messages, and of the faults at work then. */
+function stepsOfFinding(run, finding) {
+  const shown = new Uint8Array(run.event.length);
+  const messages = positions(run.id, [...finding.messages, ...finding.related]);
+  for (const message of messages) show(run, shown, run.sent[message]);
+  const times = messages.map((message) => run.time[run.sent[message]]);
+  const [first, last] = [Math.min(...times), Math.max(...times)];
+  // A crash anywhere between them may have lost something.
+  const matters = run.faults.map((fault) =>
+    times.some((time) => isActive(fault, time)) || (fault.text.startsWith("kill") && first < fault.begin_us && fault.begin_us < last));
+  run.event.forEach((event, step) => {
+    if (event === FAULT && matters[run.about[step]]) shown[step] = 1;
+    if (event === NODE && finding.summary.includes(run.why(step).slice(0, 60))) shown[step] = 1;
+  });
+  return shown;
+}
+
+/** The steps of the messages that a search finds, and all faults. */
+function stepsOfSearch(run, { text, party, kind }) {
+  const shown = new Uint8Array(run.event.length);
+  if (!text && !party && !kind) return shown.fill(1);
+  const number = /^-?\d+$/.test(text) && new RegExp(`(^|[^\\w.-])${text}(?![\\d.])`);
+  const fits = run.body.map((body, message) =>
+    (!kind || run.kind(message) === kind) &&
+    (!party || run.names[run.src[message]] === party || run.names[run.dest[message]] === party) &&
+    (number ? number.test(body) : body.includes(text)));
+  return shown.map((_, step) => (run.event[step] < FAULT ? fits[run.about[step]] : run.event[step] === FAULT));
+}
+
+/** By row: its first step; and for folds, their last step and their number of messages. */
+function layOut(run, shown) {
+  const rows = { steps: [], folds: new Map(), messages: 0 };
+  let fold = null;
+  for (let step = 0; step < shown.length; step++) {
+    if (!hasRow(run, step)) continue;
+    if (shown[step] || !fold) rows.steps.push(step);
+    if (shown[step]) fold = null;
+    else if (fold) fold.last = step;
+    else rows.folds.set(step, (fold = { last: step, messages: 0 }));
+    if (run.event[step] === SEND) (fold ?? rows).messages++;
+  }
+  const kept = rows.steps.filter((step) => !(rows.folds.get(step)?.messages < LEAST_FOLDED));
+  return kept.length > 0 ? { ...rows, steps: kept } : rows;
+}
+
+const rowOf = (rows, step) => Math.max(0, rank(rows.steps, step + 1) - 1);
+
+function unfold(run, shown, first, last) {
+  for (let step = Math.max(0, first); step <= last && step < shown.length; step++) {
+    if (step < first + UNFOLDED || step > last - UNFOLDED) show(run, shown, step);
+  }
+}

@@ -1,0 +1,11 @@
+//! The run store: all directories below `runs/`. The files are the truth; see `docs/results.md`.
+
+mod bundle;
+mod index;
+mod retention;
+#[cfg(test)]
+mod tests;
+
+pub use bundle::{is_bundle, pack, unpack};
+pub use index::{Filter, Listed, list};
+pub use retention::{Entry, Retention, entries};

@@ -1,0 +1,119 @@
+//! Plans, their order, and mistakes in files.
+
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+
+use super::*;
+use crate::random::Seed;
+use crate::workload_by_name;
+
+const PROGRAMS: &str = "[[program]]\nname = 'a'\nbin = './a'\n[[program]]\nname = 'b'\nbin = './b'";
+const RUN: &str =
+    "workload = 'broadcast'\nnode_count = [3, 5]\nnemesis = ['partition', 'kill', 'loss']";
+
+fn parse(head: &str, run: &str) -> Result<Campaign, String> {
+    let text = format!("[campaign]\nname = 'n'\n{head}\n{PROGRAMS}\n[[run]]\n{run}");
+    Campaign::parse(&text, Seed(1), &workload_by_name).map_err(|errors| errors.to_string())
+}
+
+#[test]
+fn lists_are_multiplied_out_and_controls_come_on_top() {
+    let cells = |head| -> Vec<String> {
+        let cells = parse(head, RUN).expect("a campaign").cells;
+        cells
+            .iter()
+            .map(|cell| format!("{} {} {}", cell.program.name, cell.variant, cell.planned))
+            .collect()
+    };
+    assert_eq!(
+        cells("runs = 9").join(", "),
+        "a node_count=3 3, a node_count=5 2, b node_count=3 2, b node_count=5 2, no-gossip  5, reference  3"
+    );
+    assert_eq!(
+        cells("runs = 9\nmust_fail = 'a'").join(", "),
+        "b node_count=3 5, b node_count=5 4, a node_count=3 4, a node_count=5 4, reference  3"
+    );
+}
+
+#[test]
+fn a_run_does_not_depend_on_other_runs_and_has_some_of_the_faults() {
+    let few = parse("seeds = 3", &RUN.replace("3, 5", "5")).expect("a campaign");
+    let many = parse("seeds = 99", RUN).expect("a campaign");
+    assert_eq!(few.run(0, 2), many.run(1, 2));
+    assert_ne!(many.run(0, 2).id, many.run(1, 2).id);
+    let subsets: BTreeSet<_> = (0..99)
+        .map(|number| many.run(0, number).options.nemesis)
+        .collect();
+    assert_eq!(subsets.len(), 8);
+}
+
+#[test]
+fn time_is_shared_by_programs_and_goes_where_they_fail() {
+    let campaign = parse("minutes = 1", RUN).expect("a campaign");
+    let (mut schedule, mut runs) = (
+        Schedule::new(&campaign, |cell, _| cell < 4, |_| false),
+        [0; 4],
+    );
+    for _ in 0..220 {
+        let (cell, _) = schedule.begin(false).expect("a run");
+        runs[cell] += 1;
+        schedule.end(cell, cell == 1, if cell < 2 { 1 } else { 10 });
+    }
+    assert!(
+        runs[2..] == [10, 10] && runs[0] > 5 && runs[1] > 10 * runs[0],
+        "{runs:?}"
+    );
+    assert_eq!(schedule.begin(true), None);
+}
+
+#[test]
+fn mistakes_are_told() {
+    for (head, run, expected) in [
+        ("seeds = 2\nruns = 9", RUN, "leave one out"),
+        ("runs = 3", RUN, "make 4 combinations"),
+        ("must_fail = 'c'", RUN, "unknown program `c`"),
+        ("must_fail = 'a'\nmust_pass = 'b'", RUN, "nothing is tested"),
+        (
+            "",
+            "workload = ['echo', 'brodcast']",
+            "did you mean broadcast?",
+        ),
+        (
+            "",
+            "workload = 'echo'\nnodecount = 3",
+            "did you mean `node_count`?",
+        ),
+        (
+            "",
+            "workload = 'echo'\nnode_count = [3, 'x']",
+            "`node_count`: expected a whole number",
+        ),
+        (
+            "",
+            "workload = 'echo'\nnode_count = [3, 0]",
+            "`node_count`:",
+        ),
+        ("", "rate = 1", "`workload` is missing"),
+    ] {
+        let error = parse(head, run).expect_err(expected);
+        assert!(
+            error.contains(expected) && error.matches(", column").count() == 1,
+            "{error}"
+        );
+    }
+}
+
+proptest! {
+    #[test]
+    fn results_change_the_order_of_runs_and_never_which(ends in prop::collection::vec((any::<bool>(), 0..99u64), 20)) {
+        let campaign = parse("seeds = 3", RUN).expect("a campaign");
+        let (mut schedule, mut done) = (Schedule::new(&campaign, |_, _| true, |_| false), BTreeSet::new());
+        for (has_failed, wall_ms) in ends {
+            let (cell, number) = schedule.begin(false).expect("a run");
+            prop_assert!(number < campaign.cells[cell].planned && done.insert((cell, number)));
+            schedule.end(cell, has_failed, wall_ms);
+        }
+        prop_assert_eq!(schedule.begin(false), None);
+    }
+}
