@@ -138,7 +138,7 @@ pub trait Generator: Send {
     /// The operation of a client in one round of a pass of the final phase, after all faults are
     /// healed. All clients finish a round before the next one begins; a pass ends with the first
     /// round in which no client has an operation.
-    fn final_op(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
+    fn final_read(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
         let _ = (pass, round, process);
         None
     }

@@ -1,4 +1,4 @@
-//! `splitbrain report`: pages and other formats of what was run before, and what differs between two.
+//! `splitbrain report`: pages and other formats of earlier results, and what differs between two.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! `splitbrain serve`: the store in a browser, on the loopback address.
 //!
-//! Every page is made when it is asked for. No file is served as it is: programs write into the store.
+//! Pages are made on request. No file is served as it is: programs write into the store.
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};

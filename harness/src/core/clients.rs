@@ -135,12 +135,12 @@ impl Core<'_> {
     }
 
     /// The next operation of a client in the final phase. A node that is gone is asked once.
-    pub(super) fn final_op(&mut self, pass: u32, round: u32, slot: usize) -> Option<Op> {
+    pub(super) fn final_read(&mut self, pass: u32, round: u32, slot: usize) -> Option<Op> {
         if pass > 0 && self.nodes[self.clients[slot].node].is_gone() {
             return None;
         }
         let process = self.client_view(slot);
-        self.generator.final_op(pass, round, process)
+        self.generator.final_read(pass, round, process)
     }
 
     fn next_turn(&mut self, slot: usize) {

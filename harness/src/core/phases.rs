@@ -129,7 +129,7 @@ impl Core<'_> {
         }
         let mut any = false;
         for slot in 0..self.clients.len() {
-            if let Some(op) = self.final_op(pass.pass, pass.round, slot) {
+            if let Some(op) = self.final_read(pass.pass, pass.round, slot) {
                 any = true;
                 self.invoke(slot, op, true);
             }

@@ -1,9 +1,9 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
 mod check;
-mod faults;
 mod left_out;
 mod names;
+mod nemesis;
 mod partition;
 mod reduce;
 mod skew;
@@ -13,8 +13,8 @@ use workloads::RunOptions;
 use workloads::options::{Fault, OutOfRange};
 use workloads::random::Seed;
 
-pub use faults::{FaultAction, LinkEffect, PlannedFault};
 pub use left_out::LeftOut;
+pub use nemesis::{FaultAction, LinkEffect, PlannedFault};
 pub use skew::ClockChange;
 
 /// The plan of a run. Operations are not listed: the j-th operation of a client is a function of
@@ -79,7 +79,7 @@ impl Plan {
     pub fn draw(bin: Vec<String>, seed: Seed, options: RunOptions) -> Result<Self, PlanError> {
         validate(&options)?;
         let node_ids = options.node_ids();
-        let faults = faults::schedule(seed, &options);
+        let faults = nemesis::schedule(seed, &options);
         Ok(Self {
             schema: check::SCHEMA.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -1,4 +1,5 @@
-//! Shrinks a plan to a smaller one that fails the same check.
+//! Shrinks a plan to a smaller one that fails the same check. A history is shrunk to its witness by
+//! the checker's `judge::minimize`.
 //!
 //! A [`Shrinker`] reduces one part of the plan after the other by
 //! [`delta_debug`](checker::delta_debug()); the caller runs the plans. Every reduction is stored in

@@ -253,7 +253,8 @@ fn long_values_make_no_long_pages() {
     let told = "Process 0 read \"aaaaaaaaaaaaaaaaaaaaaaa...aaaaaaa\" (30002 characters)";
     assert!(unwrapped(&report).contains(told), "{report}");
     let length = std::fs::metadata(&page).expect("it was written").len();
-    assert!(length < 20_000, "{length}");
+    // Its script has 45,000 bytes; not one value is there in full.
+    assert!(length < 70_000, "{length}");
 }
 
 #[test]

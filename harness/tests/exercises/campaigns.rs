@@ -13,7 +13,8 @@ fn counters(head: &str) -> String {
     format!(
         "[campaign]\nname = 'c'\n{head}\n\
          [[program]]\nname = 'right'\nbin = 'splitbrain'\nargs = ['node', 'g-counter']\n\
-         [[program]]\nname = 'wrong'\nbin = 'splitbrain'\nargs = ['node', 'g-counter', '--bug', 'local-only']\n\
+         [[program]]\nname = 'wrong'\nbin = 'splitbrain'\n\
+         args = ['node', 'g-counter', '--bug', 'local-only']\n\
          [[run]]\nworkload = 'g-counter'\nnode_count = 2\ntime_limit = 2\nrate = 20\nrecovery = 3\n\
          nemesis = ['partition', 'loss']\n"
     )

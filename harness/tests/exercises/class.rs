@@ -62,7 +62,8 @@ fn a_grader_that_is_killed_has_written_the_points_so_far() {
         ),
     );
     let script = "mkfifo events
-        splitbrain grade s.toml --time real --events events --gradescope r.json --bin splitbrain -- node echo &
+        splitbrain grade s.toml --time real --events events --gradescope r.json \
+            --bin splitbrain -- node echo &
         timeout 100 head -1 events; kill -9 $!; cat r.json";
     desk.assert_prints(script, "\"score\": 3, ... was not run");
 }

@@ -1,4 +1,4 @@
-//! A trace for Perfetto, in its TrackEvent format: a track for each participant, an instant for each
+//! A trace for Perfetto, in its TrackEvent format: a track per participant, an instant for each
 //! step of a message with a flow between them, and slices for operations and faults.
 
 use std::collections::BTreeMap;

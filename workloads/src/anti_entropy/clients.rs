@@ -208,7 +208,7 @@ impl Generator for Clients {
         })
     }
 
-    fn final_op(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
+    fn final_read(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
         if round == 0 && process.slot == 0 {
             self.in_final = true;
             self.nodes_talk = process.nodes_talk;

@@ -1,4 +1,4 @@
-//! The order of a campaign's runs. Controls come first. Then programs get equal time, so that a slow
+//! The order of a campaign's runs. Controls are first. Then programs get equal time, so that a slow
 //! one costs only its own; and a program's time goes to its cells by how likely they are to fail.
 
 use std::collections::{BTreeMap, VecDeque};

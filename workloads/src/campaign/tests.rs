@@ -106,9 +106,12 @@ fn mistakes_are_told() {
 
 proptest! {
     #[test]
-    fn results_change_the_order_of_runs_and_never_which(ends in prop::collection::vec((any::<bool>(), 0..99u64), 20)) {
+    fn results_change_the_order_of_runs_and_never_which(
+        ends in prop::collection::vec((any::<bool>(), 0..99u64), 20),
+    ) {
         let campaign = parse("seeds = 3", RUN).expect("a campaign");
-        let (mut schedule, mut done) = (Schedule::new(&campaign, |_, _| true, |_| false), BTreeSet::new());
+        let mut schedule = Schedule::new(&campaign, |_, _| true, |_| false);
+        let mut done = BTreeSet::new();
         for (has_failed, wall_ms) in ends {
             let (cell, number) = schedule.begin(false).expect("a run");
             prop_assert!(number < campaign.cells[cell].planned && done.insert((cell, number)));

@@ -265,7 +265,7 @@ impl Generator for Clients {
         })
     }
 
-    fn final_op(&mut self, _: u32, round: u32, view: ClientView) -> Option<Op> {
+    fn final_read(&mut self, _: u32, round: u32, view: ClientView) -> Option<Op> {
         if round == 0 {
             self.slots[view.slot].finals = Some(self.finals(view.slot));
         }

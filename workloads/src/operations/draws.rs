@@ -93,6 +93,8 @@ impl Source {
             ("key", _) => Self::Key,
             ("value", Some(ModelKind::Counter)) => Self::Range(0, 9),
             ("value", Some(ModelKind::Text)) => Self::Text,
+            // Elements come again, or a two-phase set would pass.
+            ("value", Some(ModelKind::OrSet)) if !removes => Self::Range(0, 60),
             ("value" | "to", _) if !removes => Self::Number,
             _ => Self::Seen,
         }

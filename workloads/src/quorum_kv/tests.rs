@@ -303,8 +303,8 @@ fn a_store_that_answers_nothing_is_no_pass() {
     assert!(progress.summary.contains("another path or method?"));
     assert_eq!(
         progress.anomalies[1].summary,
-        "No read was answered. GET /kv/{key}: answered 200 `null` without /value in its JSON, 1 of \
-         1 times. Say where in the answer the value stands: `ok` in [workload.read]."
+        "No read was answered. GET /kv/{key}: answered 200 `null` without \
+         {\"value\":\"{value}\"} in `body`, 1 of 1 times. Say where in the answer the value stands: `ok` in [workload.read]."
     );
     let [progress, _] = judged(Level::Regular, &[]);
     assert_eq!(progress.verdict, Verdict::Unknown, "nothing was asked");

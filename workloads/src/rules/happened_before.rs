@@ -1,5 +1,5 @@
 //! Happened-before (Lamport, *Time, clocks, and the ordering of events in a distributed system*,
-//! 1978), by vector clocks whose times are the numbers of messages.
+//! 1978), also called happens-before, by vector clocks whose times are the numbers of messages.
 
 use std::sync::Arc;
 

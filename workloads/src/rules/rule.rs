@@ -106,8 +106,20 @@ impl Rule {
 
     /// Its messages as they are written, for documents.
     pub(crate) fn messages(&self) -> Vec<String> {
-        let all = self.patterns();
-        all.map(|one| one.whole.shown(&Bindings::default()))
+        let verb = match self.verb {
+            Verb::AtMost { .. } => "minus",
+            Verb::Needs(_) => "needs",
+            Verb::NeverAfter => "never after",
+            Verb::LeadsTo => "leads to",
+            _ => "allowed",
+        };
+        let roles = self
+            .when
+            .iter()
+            .map(|_| "when")
+            .chain(std::iter::repeat(verb));
+        let all = roles.zip(self.patterns());
+        all.map(|(role, one)| format!("{role} {}", one.whole.shown(&Bindings::default())))
             .collect()
     }
 

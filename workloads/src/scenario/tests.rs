@@ -225,7 +225,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[[check]]\nname='d'\nprocess='peer0'\nget='kv'\n",
-        "`get`: expected a text in quotes such as \"/kv/k1\"",
+        "`get`: expected a text such as \"/kv/k1\"",
     ),
 ];
 

@@ -148,7 +148,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[[client]]\nname='c 0'\nto=['peer0']\n",
-        "`name`: expected a text in quotes such as \"c0\"",
+        "`name`: expected a text such as \"c0\"",
     ),
     (
         "[[client]]\nname='c0'\nto=['peer0']\nreads=1\n",

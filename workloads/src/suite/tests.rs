@@ -200,7 +200,7 @@ fn what_is_missing_or_double_is_said() {
     );
     let found = errors("[[item]]\nid = '../a'\nkind = 'cluster'\nscenario = 'x'\n");
     assert!(
-        found[0].contains("`id`: expected a text in quotes such as \"a-short-name\""),
+        found[0].contains("`id`: expected a text such as \"a-short-name\""),
         "{found:?}"
     );
     let text = read("[[item]]\nid = 'a'\n").expect_err("no head");

@@ -24,6 +24,12 @@ pub(super) fn of_operations(
         let error = "what has this level? Name a model, such as model = \"kv\"";
         file.at("workload").error("level", error);
     }
+    let counts =
+        |model: &ModelKind| matches!(model, ModelKind::Semaphore | ModelKind::CountingSemaphore);
+    if head.permits.is_some() && !operations.models().iter().any(counts) && !file.has_errors() {
+        let error = "only a semaphore has permits; another capacity is a rule with `at_most`";
+        file.at("workload").error("permits", error);
+    }
     for model in operations.models() {
         let level = level(&mut file.at("workload"), head.level.as_deref(), model);
         let ops = operations.ops.iter().filter(|op| op.model == Some(model));
@@ -40,6 +46,12 @@ pub(super) fn of_operations(
             }),
         });
     }
+    add_named(file, written, &mut checks);
+    checks
+}
+
+/// Adds the monitors that `[check.NAME]` names, and renames the checks of models.
+fn add_named(file: &mut TomlFile<'_>, written: &WorkloadFile, checks: &mut Vec<CheckDef>) {
     let models: Vec<(&str, usize)> = checks.iter().map(|check| check.name).zip(0..).collect();
     let monitors = [
         echo::MONITORS,
@@ -69,7 +81,6 @@ pub(super) fn of_operations(
             ),
         }
     }
-    checks
 }
 
 /// The level that is promised of a model.

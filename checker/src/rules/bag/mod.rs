@@ -13,7 +13,7 @@ use std::hash::Hash;
 
 use super::container_rule::{Input, Rule};
 use super::containers;
-use super::line::LinearizationPoints;
+use super::linearization_points::LinearizationPoints;
 use super::pairs::Contradiction;
 use super::{Ruling, empties};
 use crate::model::ContainerOp;

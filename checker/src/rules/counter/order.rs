@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::Op;
 use crate::model::CounterOp;
-use crate::rules::line::LinearizationPoints;
+use crate::rules::linearization_points::LinearizationPoints;
 use crate::rules::slots;
 use crate::timed::NEVER;
 

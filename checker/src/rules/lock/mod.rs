@@ -16,7 +16,7 @@ mod tests;
 
 use std::hash::Hash;
 
-use super::line::LinearizationPoints;
+use super::linearization_points::LinearizationPoints;
 use super::{Kind, Ruling, Witness};
 use crate::model::{Lock, LockOp};
 use crate::timed::{NEVER, Timed};

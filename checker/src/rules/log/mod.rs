@@ -26,7 +26,7 @@ mod tests;
 use std::hash::Hash;
 
 use super::Ruling;
-use super::line::LinearizationPoints;
+use super::linearization_points::LinearizationPoints;
 use crate::model::LogOp;
 use crate::timed::{NEVER, Timed};
 use contradiction::Contradiction;

@@ -17,7 +17,7 @@ use std::hash::Hash;
 
 use super::container_rule::{Due, Input, Rule};
 use super::containers;
-use super::line::LinearizationPoints;
+use super::linearization_points::LinearizationPoints;
 use super::pairs::{Contradiction, Value};
 use super::segments::Segments;
 use super::soonest::Soonest;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::Input;
-use crate::rules::line::LinearizationPoints;
+use crate::rules::linearization_points::LinearizationPoints;
 use crate::rules::pairs::Value;
 
 /// Values are put and taken in one order, each as early as possible. `empty_at` are the positions

@@ -2,7 +2,7 @@
 
 use super::clearing::Clearing;
 use crate::rules::container_rule::Input;
-use crate::rules::line::LinearizationPoints;
+use crate::rules::linearization_points::LinearizationPoints;
 
 /// A value that was removed earlier lies below the others: of several pushes at one position it
 /// comes first, of several pops last. In between the stack is empty.

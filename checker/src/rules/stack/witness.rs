@@ -4,7 +4,7 @@ use super::clearing::Clearing;
 use crate::rules::Kind;
 use crate::rules::covers::Covers;
 use crate::rules::empties;
-use crate::rules::least::minimal;
+use crate::rules::minimize::minimal;
 use crate::rules::pairs::{Contradiction, Value};
 
 /// The contradiction of values of which none can be removed: as few of them as can be found.

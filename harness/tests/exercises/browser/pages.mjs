@@ -48,7 +48,8 @@ async function operationsHaveTheOrderOfTheChecker() {
   for (const result of ["stale", "history"]) {
     await open(`${result}/report.html`);
     await press("o");
-    assert.match(await chosen("#bars"), /read .* fits no order/);
+    assert.match(await chosen("#bars"), / read /);
+    assert.equal(await count('#bars [aria-label$="fits no order"]'), 1);
     assert.ok((await count("#bars circle")) >= 2);
   }
 }

@@ -1,4 +1,4 @@
-//! A trace for the script: a line of JSON in columns, then a line for each body, gzipped, in base64.
+//! A trace for the script: a line of JSON in columns, then a line per body, gzipped, in base64.
 //! Numbers that grow are differences, which is what makes it small.
 
 use std::collections::BTreeMap;

@@ -193,8 +193,7 @@ fn a_page_is_small_and_escaped_however_long_histories_and_values_are() {
     assert!(long.len() < 100_000, "{}", long.len());
     assert!(long.contains("9976 earlier operations"), "{long}");
     assert!(long.contains("a &lt; b") && !long.contains("<b>"));
-    let elsewhere = long.replace("http://www.w3.org/2000/svg", "");
-    assert!(!elsewhere.contains("http") && !elsewhere.contains("<script"));
+    assert!(!long.contains(" src=") && !long.contains("href=\"http"));
 
     for letter in ["x", "\"", "日"] {
         let text = letter.repeat(30_000);
