@@ -121,6 +121,10 @@ fn what_would_go_wrong_in_silence_is_told() {
             "[op.a]\nok = { value = null }".to_owned(),
             "TOML has no null",
         ),
+        (
+            "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\npermits = 3".to_owned(),
+            "only a semaphore",
+        ),
         ("[op.a]\nresend = 30".to_owned(), "from 0 to 1"),
         (
             "[op.a]\nafter = 'b'\n[op.b]\nafter = 'a'".to_owned(),
