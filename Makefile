@@ -31,7 +31,7 @@ setup: ## Install what the tests use (python3, node, go, ruby, chromium, cc), or
 # Only the last step of the build differs for a static binary, so libraries are compiled once.
 build: ## Build the binary, target/release/splitbrain
 	@.ci/setup build
-	@$(CARGO) rustc --release --locked --bin splitbrain -- $(LINK)
+	@$(CARGO) rustc --release --locked -p harness --bin splitbrain -- $(LINK)
 	@echo "built $(SPLITBRAIN)"
 
 dist: ## Build a static binary, its archive, a Debian package and a wheel, in dist/
