@@ -83,9 +83,14 @@ exact: setup ## Repeat programs in seven languages, a thousand times in all, and
 		--locked --release -p harness --test exact -- --ignored --nocapture a_thousand_repeats
 	@$(MAKE) --no-print-directory docs
 
-fuzz: ## Fuzz the readers and rules of histories, a minute each: needs nightly Rust and cargo-fuzz
+# Without a sanitizer stable Rust will do, and no reader has unsafe code. Workloads that were read
+# are never freed, hence -fork.
+fuzz: build ## Fuzz all readers and the rules of histories, a minute each: needs cargo-fuzz, jq, zstd
 	@cd checker && for target in lines edn picture judgement; do \
-		$(CARGO) +nightly fuzz run "$$target" -- -max_total_time=$(FUZZ_SECONDS); done
+		$(CARGO) fuzz run -s none "$$target" -- -max_total_time=$(FUZZ_SECONDS); done
+	@harness/fuzz/seed $(SPLITBRAIN)
+	@cd harness && $(CARGO) fuzz run -s none readers -- -max_total_time=$(FUZZ_SECONDS) \
+		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
 
 # Most tests of random histories are told how many to try when they are compiled; tests by proptest
 # that do not say a number themselves read it when they run.

@@ -3,6 +3,7 @@
 pub mod batch;
 pub mod cli;
 pub mod cluster;
+mod confine;
 pub mod core;
 pub mod drive;
 pub mod environment;

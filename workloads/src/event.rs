@@ -59,6 +59,22 @@ pub struct MessageEvent {
     pub why: Option<Arc<str>>,
 }
 
+/// Begins the `why` of a message that a node sends in another's name; the node's id follows.
+pub const WRITTEN_BY: &str = "written by ";
+
+impl MessageEvent {
+    /// The participant that wrote a message which is sent. Right programs forward requests in a
+    /// client's name, and answer in another node's.
+    #[must_use]
+    pub fn writer(&self) -> &str {
+        let other = self
+            .why
+            .as_ref()
+            .and_then(|why| why.strip_prefix(WRITTEN_BY));
+        other.unwrap_or(&self.src)
+    }
+}
+
 /// What happens to a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MessageStep {

@@ -36,6 +36,7 @@ mod rounds;
 mod rules;
 pub mod run_checks;
 pub mod scenario;
+mod side_channel;
 pub mod suite;
 pub mod toml_file;
 mod topology;
@@ -55,4 +56,5 @@ pub use recorder::OpRecorder;
 pub use registry::{
     built_in_workloads, load_workload, workload_by_name, workload_names, workload_of,
 };
+pub use side_channel::SIDE_CHANNEL;
 pub use workload::{Bug, CheckDef, Guaranteed, Workload};

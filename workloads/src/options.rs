@@ -334,6 +334,8 @@ words! {
     Pause = "pause",
     /// A node's wall clock jumps, or its clocks go too fast or too slow (virtual time only).
     Skew = "skew",
+    /// One node is cut off from all others, for the middle half of the run.
+    Isolate = "isolate",
 }
 
 words! {

@@ -106,7 +106,7 @@ impl CheckDef {
     #[must_use]
     pub fn messages(&self) -> Vec<String> {
         match self.judge {
-            Judge::Rule(rule) => rule.messages(),
+            Judge::Rule(rule) => rule.messages_with_roles(),
             _ => Vec::new(),
         }
     }

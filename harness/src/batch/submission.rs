@@ -9,7 +9,10 @@ use clap::Args;
 use glob::Pattern;
 use serde::{Deserialize, Serialize};
 
-use crate::supervisor::{Program, Unfinished, copy_tree, run_to_end};
+use crate::confine::is_within;
+use crate::supervisor::{
+    GoCache, MAX_COPY_BYTES, Program, Unfinished, copy_file, copy_tree, run_to_end,
+};
 
 /// How submissions become programs.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
@@ -49,7 +52,7 @@ fn no_program(note: String) -> Unusable {
 const COMPILERS: [(&str, &str); 6] = [
     (
         "go",
-        "go build -o .built/bin/node $(test -f go.mod && echo . || ls ./*.go | grep -v _test.go)",
+        "go build -o .built/bin/node -- $(test -f go.mod && echo . || ls ./*.go | grep -v _test.go)",
     ),
     ("c", "cc -O2 -o .built/bin/node ./*.c -lm -pthread"),
     ("cpp", "c++ -O2 -o .built/bin/node ./*.cpp -pthread"),
@@ -90,9 +93,10 @@ impl Recipe {
     /// When it cannot be read, or the build fails.
     pub async fn copy(&self, from: &Path, copy: &Path) -> Result<(), Unusable> {
         let file = copy.join(from.file_name().unwrap_or_default());
-        let copied = match from.is_file() {
-            true => fs::create_dir_all(copy).and_then(|()| fs::copy(from, file).map(drop)),
-            false => copy_tree(from, copy),
+        let copied = match from.is_dir() && !from.is_symlink() {
+            true => copy_tree(from, copy),
+            false => fs::create_dir_all(copy)
+                .and_then(|()| copy_file(from, &file, MAX_COPY_BYTES).map(drop)),
         };
         copied.map_err(|error| no_program(format!("it cannot be read: {error}")))?;
         match &self.build {
@@ -158,6 +162,12 @@ impl Recipe {
         let shell = Program::new("sh", &["-c", command, "sh", argument].map(String::from));
         let shell = Program {
             dir: Some(dir.to_owned()),
+            folder: Some(copy.to_owned()),
+            go_cache: if argument.ends_with(".go") {
+                GoCache::Fills
+            } else {
+                GoCache::Own
+            },
             ..shell
         };
         let running = run_to_end(
@@ -207,7 +217,9 @@ fn find(dir: &Path, pattern: Option<&str>) -> Result<PathBuf, Unusable> {
         pattern.unwrap_or("[!.]*")
     );
     let all = glob::glob(&whole).into_iter().flatten().flatten();
-    let mut files: Vec<PathBuf> = all.filter(|file| file.is_file()).collect();
+    let mut files: Vec<PathBuf> = all
+        .filter(|file| file.is_file() && is_within(file, dir))
+        .collect();
     let is_source = |file: &Path| {
         by_ending(&COMPILERS, file)
             .or(by_ending(&INTERPRETERS, file))

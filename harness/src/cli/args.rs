@@ -298,6 +298,14 @@ pub(crate) struct ShrinkArgs {
     /// The directory of a run that is invalid, or its verdict.json.
     pub(super) run: PathBuf,
 
+    /// Run this program instead of the recorded one.
+    #[arg(long, value_name = "PATH")]
+    pub(super) bin: Option<PathBuf>,
+
+    /// Arguments for that program.
+    #[arg(last = true, value_name = "ARGS", requires = "bin")]
+    pub(super) args: Vec<String>,
+
     /// Write the smallest run here instead of beside the run, as RUN-shrunk.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
@@ -353,27 +361,12 @@ pub(crate) struct ProgramArgs {
     #[arg(long)]
     pub(super) verify: bool,
 
-    /// Whether nodes are shut off from the rest of the machine; this version cannot do it.
-    #[arg(long, value_enum, default_value_t = Sandbox::Auto)]
-    pub(super) sandbox: Sandbox,
-
     /// How long a run may take.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
 
     #[command(flatten)]
     pub(super) reports: ReportFlags,
-}
-
-/// Whether nodes are shut off from the rest of the machine.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Sandbox {
-    /// If possible.
-    Auto,
-    /// Or not at all; not in this version.
-    On,
-    /// No.
-    Off,
 }
 
 /// What to print on stdout.

@@ -57,7 +57,7 @@ pub(crate) struct CheckSuiteArgs {
 
     /// How long a run may take.
     #[command(flatten)]
-    limits: LimitFlags,
+    pub(super) limits: LimitFlags,
 }
 
 pub(super) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, Failure> {

@@ -20,6 +20,7 @@ pub(super) fn run(output: &Output) -> Result<Exit, Failure> {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let mut rows = vec![("cores".to_owned(), cores.to_string())];
     rows.extend(time());
+    rows.extend(sandbox());
     rows.extend([
         ("orphans".to_owned(), orphans()),
         ("open files".to_owned(), open_files()),
@@ -76,6 +77,44 @@ fn time() -> Vec<(String, String)> {
     rows
 }
 
+/// How far programs can be confined, and how to get what is missing.
+fn sandbox() -> Vec<(String, String)> {
+    let layers = sandbox::Layers::probe();
+    let is_open = |what| layers.open().contains(&what);
+    let advice = [
+        (
+            !layers.namespaces,
+            "no namespaces: they need Linux 5.12; in Docker --privileged; on Ubuntu \
+             sysctl kernel.apparmor_restrict_unprivileged_userns=0",
+        ),
+        (
+            is_open("files"),
+            "files are open: Landlock closes them from Linux 6.2 on, if lsm= of the kernel names it",
+        ),
+        (
+            is_open("signals"),
+            "programs can kill other processes: Landlock prevents it from Linux 6.12 on",
+        ),
+        (
+            is_open("process-count"),
+            "the limit of processes does not bind root: run as another user",
+        ),
+        (
+            !layers.seccomp,
+            "no seccomp: sockets and key rings are open",
+        ),
+    ];
+    let lacking = advice
+        .into_iter()
+        .filter(|(is_so, _)| *is_so)
+        .map(|(_, what)| (String::new(), what.to_owned()));
+    let level = crate::confine::described(layers, false).to_string();
+    [("sandbox".to_owned(), level)]
+        .into_iter()
+        .chain(lacking)
+        .collect()
+}
+
 /// Whether processes that leave their group can still be found and killed.
 fn orphans() -> String {
     let here = std::env::temp_dir();
@@ -83,8 +122,7 @@ fn orphans() -> String {
     let program = crate::supervisor::Program {
         bin: "true".into(),
         args: vec![],
-        env: vec![],
-        dir: None,
+        ..Default::default()
     };
     match Supervisor::new(&program, &here, &[], Limits::default(), events) {
         Ok(_) => "children of nodes are found and killed, also those that detach".to_owned(),

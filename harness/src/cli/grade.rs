@@ -27,7 +27,7 @@ pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
     let suite = suite::chosen(suite::load(&args.suite)?, &args.item)?;
     let seed = args.program.seed.unwrap_or_else(draw_seed);
     let subject = Subject {
-        program: program(&args.program)?,
+        program: program(&args.program),
         dir: args.dir.clone(),
         seed,
         clock: args.program.time.clock(),

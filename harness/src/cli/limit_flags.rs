@@ -1,7 +1,9 @@
-//! The flags for limits of time, on every command that runs programs.
+//! The flags for limits of time and for the sandbox, on every command that runs programs.
 
 use clap::Args;
 
+use super::Failure;
+use crate::confine::SandboxFlags;
 use crate::stop::Budget;
 
 /// How long a run may take. One that meets a limit is unknown, or invalid if that is certain by
@@ -17,9 +19,19 @@ pub(crate) struct LimitFlags {
     /// limit; 2 for an endless loop]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
     cpu_limit: Option<u64>,
+
+    #[command(flatten)]
+    sandbox: SandboxFlags,
 }
 
 impl LimitFlags {
+    /// From now on programs start in the sandbox that was asked for, which hides `out`.
+    pub(super) fn confine(&self, out: Option<&std::path::Path>) -> Result<(), Failure> {
+        self.sandbox
+            .apply(out)
+            .map_err(|why| Failure::new(results::Exit::Config, why))
+    }
+
     pub(super) fn budget(&self) -> Budget {
         Budget {
             wall_limit_s: self.wall_limit,

@@ -118,8 +118,24 @@ pub fn main() -> ExitCode {
     exit.into()
 }
 
+/// Sets up the sandbox, if the command runs programs.
+fn confine(command: &Command) -> Result<(), Failure> {
+    let (limits, out) = match command {
+        Command::Test(args) => (&args.program.limits, &args.program.out),
+        Command::Grade(args) => (&args.program.limits, &args.program.out),
+        Command::CheckSuite(args) => (&args.limits, &None),
+        Command::Cluster(args) => (&args.limits, &args.out),
+        Command::Replay(args) => (&args.limits, &args.out),
+        Command::Shrink(args) => (&args.limits, &args.out),
+        Command::Campaign(args) => (&args.limits, &args.out),
+        _ => return Ok(()),
+    };
+    limits.confine(out.as_deref())
+}
+
 fn run(cli: &Cli) -> Result<Exit, Failure> {
     let output = output::Output::of(cli);
+    confine(&cli.command)?;
     match &cli.command {
         Command::Test(args) => test::run(args, &output),
         Command::Grade(args) => grade::run(args, &output),

@@ -1,6 +1,7 @@
 //! `splitbrain replay`: a recorded run, done again and compared.
 
-use std::path::PathBuf;
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::run::CheckResult;
@@ -13,27 +14,17 @@ use super::again::Again;
 use super::args::ReplayArgs;
 use super::output::Output;
 use crate::replay::{self, Circumstances, Comparison, Recorded, RecordedError};
-use crate::run::VERIFY_CHECK;
+use crate::run::{VERIFY_CHECK, program_words, quoted};
 use crate::supervisor::Program;
 
 pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, Failure> {
     let recorded = Recorded::open(&super::store::received(&args.run)?)?;
     let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
-    if given.is_none() && results::store::is_bundle(&args.run) {
-        let was = results::quote::shorten(&recorded.plan.bin.join(" "), 200);
-        return Err(Failure::usage(format!(
-            "--bin PATH is missing: a file from elsewhere does not decide what runs here. Its program was `{was}`"
-        )));
-    }
+    let program = program(&recorded, given, "replay", &args.run)?;
     recorded.check_journal()?;
     let place = place(args, &recorded);
     let (clock, budget) = (args.time.clock(), args.limits.budget());
-    let mut again = Again::new(
-        given.unwrap_or_else(|| recorded.program()),
-        clock,
-        budget,
-        output,
-    )?;
+    let mut again = Again::new(program, clock, budget, output)?;
     let verdict = again.run(&recorded.plan, &place, "replay", &mut |_| {})?;
     if let Some(signalled) = again.signalled() {
         return Ok(signalled);
@@ -56,6 +47,39 @@ pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, Failure> {
     }
     output.say(&format!("\nThe replay is in {}", place.display()));
     Ok(Exit::Invalid)
+}
+
+/// The program that was given, or else that of the run: if this user recorded it, or agrees.
+pub(super) fn program(
+    recorded: &Recorded,
+    given: Option<Program>,
+    command: &str,
+    run: &Path,
+) -> Result<Program, Failure> {
+    if let Some(program) = given.or_else(|| recorded.is_own().then(|| recorded.program())) {
+        return Ok(program);
+    }
+    let words: Vec<String> = program_words(&recorded.program())
+        .iter()
+        .map(|word| quoted(&results::quote::visible(word)))
+        .collect();
+    let (run, words) = (quoted(&run.to_string_lossy()), words.join(" "));
+    let what = format!("{run} was not recorded by you here, and names this program:\n  {words}");
+    if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+        anstream::eprint!("{what}\nRun it? [y/N] ");
+        let answer = std::io::stdin().lines().next().transpose()?;
+        if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
+            return Ok(recorded.program());
+        }
+    }
+    let args = if recorded.plan.bin.len() > 1 {
+        " -- ARGS"
+    } else {
+        ""
+    };
+    Err(Failure::usage(format!(
+        "{what}\nSay what shall run:\n  splitbrain {command} {run} --bin PATH{args}"
+    )))
 }
 
 /// Why the two runs cannot be the same, if so.

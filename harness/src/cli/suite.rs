@@ -195,9 +195,24 @@ impl Subject {
                 .items
                 .iter()
                 .all(|item| is_cluster(item) || item.program.is_some());
+            // Through a link it counts as missing.
+            let is_inside = self
+                .dir
+                .iter()
+                .all(|dir| crate::confine::is_within(&path, dir));
+            let path = if is_inside {
+                path
+            } else {
+                path.with_added_extension("(a link to elsewhere)")
+            };
             match wants_dir && !path.is_file() {
                 true => (subject.program, subject.dir) = (None, Some(path)),
-                false => subject.program = Some(Program::new(path, &[])),
+                false => {
+                    subject.program = Some(Program {
+                        folder: self.dir.clone(),
+                        ..Program::new(path, &[])
+                    });
+                }
             }
         }
         subject.nested(inner, depth + 1)

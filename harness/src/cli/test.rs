@@ -12,7 +12,7 @@ use workloads::event::{MessageEvent, MessageStep};
 use workloads::random::Seed;
 
 use super::Failure;
-use super::args::{Format, ProgramArgs, Sandbox, TestArgs};
+use super::args::{Format, ProgramArgs, TestArgs};
 use super::interrupt::Interrupts;
 use super::output::Output;
 use super::progress::Progress;
@@ -24,7 +24,7 @@ use crate::supervisor::Program;
 pub(super) fn run(args: &TestArgs, output: &Output) -> Result<Exit, Failure> {
     let workload = workload::find(Path::new(""), args.run.workload())?;
     let name = args.run.workload();
-    let Some(program) = program(&args.program)? else {
+    let Some(program) = program(&args.program) else {
         return match workload.options.workload_text {
             Some(_) => workload::show(workload, output),
             None => {
@@ -139,14 +139,9 @@ fn show(verdict: &VerdictDocument, args: &TestArgs, output: &Output) -> Result<(
     Ok(())
 }
 
-/// The program, with flags refused that this version cannot honour.
-pub(super) fn program(args: &ProgramArgs) -> Result<Option<Program>, Failure> {
-    if args.sandbox == Sandbox::On {
-        return Err(Failure::usage(
-            "--sandbox on is not part of this version; nodes run with your own rights",
-        ));
-    }
-    Ok(args.bin.as_ref().map(|bin| Program::new(bin, &args.args)))
+/// The program, if one is given.
+pub(super) fn program(args: &ProgramArgs) -> Option<Program> {
+    args.bin.as_ref().map(|bin| Program::new(bin, &args.args))
 }
 
 pub(super) fn no_program() -> Failure {

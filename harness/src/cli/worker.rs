@@ -67,7 +67,8 @@ pub(super) struct GradeTask {
 pub(super) fn run(command: i32, dir: &Path, output: &Output) -> Result<Exit, Failure> {
     let _hold = join_pool(command, dir)?;
     let job: Job = serde_json::from_reader(std::io::stdin().lock())?;
-    let (runtime, mut shrinks) = (super::runtime()?, false);
+    let (runtime, mut shrinks) = (super::runtime()?, None);
+    job.limits.confine(Some(dir))?;
     let mut interrupts = runtime.block_on(async { Interrupts::listen(job.limits.budget()) })?;
     let result = match &job.task {
         Task::Grade(task) => {
@@ -75,16 +76,17 @@ pub(super) fn run(command: i32, dir: &Path, output: &Output) -> Result<Exit, Fai
         }
         Task::Run(task) => {
             let record = runtime.block_on(job.run(task, &mut interrupts.stops))?;
-            shrinks = task.shrinks
+            let is_worth_it = task.shrinks
                 && !task.must_fail
                 && record.verdict == Verdict::Invalid
                 && !record.flaky;
+            shrinks = is_worth_it.then_some(&task.program);
             serde_json::to_string(&record)?
         }
     };
     // What cannot be shrunk, such as a run in real time, is kept as it is.
-    let shrunk = || super::shrink::in_silence(&job.dir, &job.limits, output).ok();
-    match interrupts.exit().or_else(|| shrinks.then(shrunk).flatten()) {
+    let shrunk = |program| super::shrink::in_silence(&job.dir, program, &job.limits, output).ok();
+    match interrupts.exit().or_else(|| shrinks.and_then(shrunk)) {
         Some(stopped @ (Exit::Interrupted | Exit::Terminated)) => Ok(stopped),
         _ => output.print(&result).map(|()| Exit::Valid),
     }
@@ -162,6 +164,7 @@ impl Job {
     async fn grade(&self, task: &GradeTask, stops: &mut Stops) -> Result<GradeDocument, Failure> {
         let suite = suite::chosen(suite::load(&task.suite)?, &task.items)?;
         let copy = std::path::absolute(self.dir.join(PROGRAMS))?;
+        std::fs::write(copy.with_added_extension(crate::confine::HANDED_IN), "")?;
         let mut subject = Subject {
             program: None,
             dir: Some(copy.clone()),

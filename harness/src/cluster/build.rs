@@ -6,9 +6,9 @@ use std::time::Duration;
 use workloads::scenario::Process;
 
 use super::hints::hint;
-use super::members::program;
+use super::members::{is_go, program};
 use crate::stop::Cause;
-use crate::supervisor::{Unfinished, run_to_end};
+use crate::supervisor::{GoCache, Unfinished, run_to_end};
 
 /// Why there is nothing to run.
 pub(super) enum BuildError {
@@ -25,12 +25,38 @@ pub(super) async fn build(
     logs: &Path,
     cpu: Duration,
 ) -> Result<(), BuildError> {
-    if process.build.is_empty() {
-        return Ok(());
+    for step in steps(process) {
+        run_step(process, &step, programs, logs, cpu).await?;
     }
+    Ok(())
+}
+
+/// The commands of a build. `go run` cannot write the shared cache, and compiles with other flags
+/// than `go build`: so it is done once without executing the program.
+fn steps(process: &Process) -> Vec<Vec<String>> {
+    let mut steps = vec![process.build.clone()];
+    if is_go(&process.build, "build") && is_go(&process.command, "run") {
+        steps.retain(|build| build.iter().all(|word| word != "/dev/null"));
+        let (go_run, args) = process.command.split_at(2);
+        steps.push([go_run, &["-exec=true".to_owned()], args].concat());
+    }
+    steps.retain(|step| !step.is_empty());
+    steps
+}
+
+async fn run_step(
+    process: &Process,
+    step: &[String],
+    programs: &Path,
+    logs: &Path,
+    cpu: Duration,
+) -> Result<(), BuildError> {
     let name = format!("{}.build", process.name);
     let command = process.build.join(" ");
-    let program = program(process, &process.build, &[], &[], programs);
+    let mut program = program(process, step, &[], &[], programs);
+    if is_go(&process.build, "build") {
+        program.go_cache = GoCache::Fills;
+    }
     let Err(Unfinished {
         why,
         status,

@@ -1,6 +1,6 @@
 //! What a scenario demands, looked at.
 
-use std::io;
+use std::io::{self, Read};
 use std::path::Path;
 
 use checker::run::{Anomaly, CheckResult};
@@ -50,7 +50,7 @@ pub(super) async fn look(
     let member = |name: &str| seen.iter().find(|member| member.name == name);
     match &check.subject {
         Subject::File { path, expected } => {
-            let found = file(&programs.join(path), path, expected);
+            let found = file(programs, path, expected);
             found.map_err(|(kind, what)| (kind, why(kind, what, path, seen)))
         }
         Subject::Exit { process, code } => {
@@ -71,8 +71,8 @@ pub(super) async fn look(
     }
 }
 
-fn file(file: &Path, name: &str, expected: &Expected) -> Result<(), (&'static str, String)> {
-    match read_whole(file) {
+fn file(programs: &Path, name: &str, expected: &Expected) -> Result<(), (&'static str, String)> {
+    match read_whole(programs, name) {
         Ok(bytes) => expected
             .judge(&String::from_utf8_lossy(&bytes))
             .map_err(|mismatch| ("wrong-file", format!("{name}: {mismatch}."))),
@@ -83,15 +83,16 @@ fn file(file: &Path, name: &str, expected: &Expected) -> Result<(), (&'static st
     }
 }
 
-/// Reads a file that a program wrote. A pipe or a device would never end.
-fn read_whole(file: &Path) -> io::Result<Vec<u8>> {
-    let found = std::fs::metadata(file)?;
-    let problem = match found.len() {
-        _ if !found.is_file() => "it is no file".to_owned(),
-        bytes if bytes > MOST_BYTES => format!("it has {bytes} bytes"),
-        _ => return std::fs::read(file),
-    };
-    Err(io::Error::other(problem))
+/// Reads a file that a program wrote.
+fn read_whole(programs: &Path, name: &str) -> io::Result<Vec<u8>> {
+    let (path, mut bytes) = (programs.join(name), Vec::new());
+    if !crate::confine::is_within(&path, programs) {
+        return Err(io::Error::other("a symbolic link leads elsewhere"));
+    }
+    results::run_dir::open_regular(&path, MOST_BYTES)?
+        .take(MOST_BYTES)
+        .read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 /// Why there is no file: the program that should have written it crashed before.
@@ -169,8 +170,8 @@ mod tests {
     #[test]
     fn what_never_ends_is_not_read() {
         let contains = Expected::Contains("x".to_owned());
-        let (kind, what) = file(Path::new("/dev/zero"), "result", &contains).expect_err("no file");
+        let (kind, what) = file(Path::new("/dev"), "zero", &contains).expect_err("no file");
         assert_eq!(kind, "no-file");
-        assert_eq!(what, "result cannot be read: it is no file.");
+        assert_eq!(what, "zero cannot be read: it is no ordinary file.");
     }
 }

@@ -35,6 +35,7 @@ pub(super) fn write(request: &ClusterRequest<'_>, directory: &RunDir, end: End) 
         bin: subject(request),
         seed: request.seed.to_string(),
         level_why: vec!["programs that talk over TCP run by the machine's clock".to_owned()],
+        confinement: crate::confine::confinement(true),
         replay: cluster_command(request, directory),
         stats: Stats {
             messages: messages(&end.counts, end.stats.ops.invoked),

@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 use workloads::scenario::{Peer, Process};
 
 use crate::supervisor::{
-    Exit, ExitStatus, Limits, NodeEvent, NodeEventKind, Program, StderrLog, Supervisor,
+    Exit, ExitStatus, GoCache, Limits, NodeEvent, NodeEventKind, Program, StderrLog, Supervisor,
 };
 
 /// How long a program may take between two looks at its port.
@@ -259,5 +259,15 @@ pub(super) fn program(
         args,
         env: process.environment(ports, peers),
         dir: Some(programs.join(&process.dir)),
+        folder: Some(programs.to_owned()),
+        go_cache: match is_go(&process.build, "build") && is_go(command, "run") {
+            true => GoCache::Reads,
+            false => GoCache::Own,
+        },
     }
+}
+
+/// Whether it is this command of the Go tool.
+pub(super) fn is_go(command: &[String], verb: &str) -> bool {
+    command.iter().take(2).eq(["go", verb])
 }

@@ -83,7 +83,7 @@ impl Core<'_> {
             }
             Address::Client(slot) => {
                 let message = self.recorder.message(&src, &dest, body, false);
-                self.record_message(MessageStep::Send, &message, None);
+                self.record_send(from, &message);
                 self.record_message(MessageStep::Deliver, &message, None);
                 if let Some(msg_id) = self.in_reply_to(from, &message) {
                     self.client_reply(slot, from, &message, msg_id);
@@ -91,14 +91,14 @@ impl Core<'_> {
             }
             Address::Admin => {
                 let message = self.recorder.message(&src, &dest, body, false);
-                self.record_message(MessageStep::Send, &message, None);
+                self.record_send(from, &message);
                 self.record_message(MessageStep::Deliver, &message, None);
                 let msg_id = self.in_reply_to(from, &message);
                 self.admin_reply(from, &message, msg_id);
             }
             Address::Nobody => {
                 let message = self.recorder.message(&src, &dest, body, false);
-                self.record_message(MessageStep::Send, &message, None);
+                self.record_send(from, &message);
                 self.record_drop(&message, "there is nobody of this name");
                 self.unknown_destination(from, &message);
             }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use protocol::RawValue;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent,
+    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent, WRITTEN_BY,
 };
 use workloads::problem::Problem;
 use workloads::{Event, OpRecorder};
@@ -95,6 +95,13 @@ impl Core<'_> {
             body: Arc::clone(&message.body),
             why,
         }));
+    }
+
+    /// Records that a node sent a message, and which one if the message names another sender.
+    pub(super) fn record_send(&mut self, from: usize, message: &Message) {
+        let writer = &self.nodes[from].id;
+        let why = (*writer != message.src).then(|| format!("{WRITTEN_BY}{writer}").into());
+        self.record_message(MessageStep::Send, message, why);
     }
 
     /// Records that a message was lost, and why.

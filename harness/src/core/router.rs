@@ -210,7 +210,7 @@ fn latency_ns(dist: LatencyDist, mean_ms: f64, random: &mut Stream) -> TimeNs {
 impl Core<'_> {
     /// Takes a message that one node sends to another.
     pub(super) fn route(&mut self, from: usize, to: usize, message: &Message) {
-        self.record_message(MessageStep::Send, message, None);
+        self.record_send(from, message);
         let link = from * self.router.nodes + to;
         if self.router.plain {
             self.arrive(link, message);

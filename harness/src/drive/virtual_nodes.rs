@@ -13,11 +13,12 @@ use vtime::{Command, World};
 use super::driver::Hosts;
 use super::real::{NodeReport, exit_of};
 use super::work_place::WorkPlace;
+use crate::confine::{OWN_DIRECTORY, Sandboxes, environment};
 use crate::core::TimeNs;
 use crate::plan::ClockChange;
 use crate::stop::Cause;
 use crate::supervisor::{
-    End, ExitStatus, Limits, LineSplitter, Piece, Program, StartError, StderrLog, variables,
+    End, ExitStatus, Limits, LineSplitter, Piece, Program, StartError, StderrLog,
 };
 
 /// What a run in virtual time was like.
@@ -38,6 +39,7 @@ pub(super) struct Nodes {
     pub(super) started: VecDeque<(usize, Result<(), StartError>)>,
     program: Program,
     environment: Vec<CString>,
+    sandboxes: Sandboxes,
     places: WorkPlace,
     nodes: Vec<Node>,
     ids: Vec<String>,
@@ -59,7 +61,7 @@ struct Node {
 
 impl Nodes {
     pub(super) fn new(
-        world: World,
+        mut world: World,
         program: &Program,
         nodes_dir: &Path,
         ids: &[String],
@@ -85,7 +87,11 @@ impl Nodes {
         Ok(Self {
             nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
             places: WorkPlace::take(nodes_dir, ids)?,
-            environment: variables::environment(std::env::vars_os(), &program.env),
+            environment: environment(&program, OWN_DIRECTORY.as_ref())
+                .into_iter()
+                .map(|(name, value)| text(&[name.into(), value].join("=".as_ref())))
+                .collect(),
+            sandboxes: Sandboxes::new(&program, nodes_dir).traced(world.stand_ins()),
             started: VecDeque::new(),
             ids: ids.to_vec(),
             looks: 0,
@@ -105,6 +111,10 @@ impl Nodes {
             env: self.environment.clone(),
             directory: self.places.directory(node).to_owned(),
             stderr: None,
+            sandbox: self
+                .sandboxes
+                .of(self.places.directory(node))
+                .map_err(|error| StartError::diagnose(&self.program, &error))?,
         };
         self.world.start(node, &command).map_err(|error| {
             let os = match &error {

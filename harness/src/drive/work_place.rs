@@ -77,10 +77,15 @@ impl Drop for WorkPlace {
     }
 }
 
+/// The directory of all slots.
+pub(crate) fn work_root() -> PathBuf {
+    format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
+}
+
 /// A directory of this user alone.
 fn root() -> io::Result<PathBuf> {
     let user = nix::unistd::getuid();
-    let root = PathBuf::from(format!("/tmp/splitbrain-{user}"));
+    let root = work_root();
     match fs::DirBuilder::new().mode(0o700).create(&root) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}

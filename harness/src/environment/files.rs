@@ -43,7 +43,7 @@ fn file(role: FileRole, path: &Path) -> ProgramFile {
 }
 
 /// The interpreter in the first line of a script, and with `env` also the program that `env` runs.
-fn interpreters_of(script: &Path) -> Vec<PathBuf> {
+pub(crate) fn interpreters_of(script: &Path) -> Vec<PathBuf> {
     let Some(line) = first_line(script) else {
         return Vec::new();
     };

@@ -6,12 +6,14 @@ mod files;
 mod machine;
 
 use std::collections::BTreeMap;
-use std::ffi::CString;
 use std::path::{Path, PathBuf};
 
 use results::document::{EnvironmentDocument, Harness};
 
-use crate::supervisor::{Program, variables};
+use crate::confine::recorded_environment;
+use crate::supervisor::Program;
+
+pub(crate) use files::interpreters_of;
 
 /// Properties that depend on how the nodes are run.
 #[derive(Debug, Clone, Copy)]
@@ -28,24 +30,14 @@ pub struct NodeEnvironment<'a> {
     pub nodes_dir: Option<&'a Path>,
 }
 
-/// Variables that decide which programs run. Others may be secrets, and a run in real time does not
-/// repeat anyway.
-const RECORDED: &[&str] = &["JAVA_TOOL_OPTIONS", "PATH", "PYTHONPATH"];
-
-/// Fingerprint of a run in real time. Nodes get all variables of this process, but only `RECORDED`
-/// ones and those added for the program are included.
+/// Fingerprint of a run in real time.
 #[must_use]
 pub fn of_real_run(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
-    let own = RECORDED.iter().filter_map(|name| {
-        let value = std::env::var(name).ok()?;
-        Some(((*name).to_owned(), value))
-    });
-    let variables = own.chain(program.env.iter().cloned()).collect();
     let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let nodes = NodeEnvironment {
         time: "real",
         visible_cpus: u32::try_from(cpus).unwrap_or(u32::MAX),
-        variables: &variables,
+        variables: &recorded_environment(program),
         directory: &std::env::current_dir().unwrap_or_default(),
         nodes_dir: Some(nodes_dir),
     };
@@ -61,16 +53,10 @@ const VIRTUAL_CLOCK: &str = "vtime/2";
 #[must_use]
 pub fn of_virtual_run(program: &Program) -> EnvironmentDocument {
     let here = std::env::current_dir().unwrap_or_default();
-    let lines = variables::environment(std::env::vars_os(), &program.env);
-    let variable = |line: CString| {
-        let line = line.to_string_lossy();
-        let (name, value) = line.split_once('=')?;
-        Some((name.to_owned(), value.to_owned()))
-    };
     let nodes = NodeEnvironment {
         time: VIRTUAL_CLOCK,
         visible_cpus: vtime::Settings::default().visible_cpus,
-        variables: &lines.into_iter().filter_map(variable).collect(),
+        variables: &recorded_environment(program),
         directory: &here,
         nodes_dir: None,
     };
@@ -93,6 +79,7 @@ pub fn observe(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
         rights: machine::rights(),
         directory: nodes.directory.to_string_lossy().into_owned(),
         program: files::files_of(&program.anchored(nodes.directory)),
+        seal: crate::replay::seal(program),
         variables: nodes.variables.clone(),
         nodes_dir: nodes
             .nodes_dir
@@ -121,8 +108,7 @@ mod tests {
         let program = Program {
             bin: script.clone(),
             args: vec!["-v".to_owned(), "config".to_owned()],
-            env: Vec::new(),
-            dir: None,
+            ..Default::default()
         };
         let seen = || {
             let nodes = NodeEnvironment {

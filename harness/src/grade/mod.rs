@@ -130,6 +130,12 @@ pub async fn grade(
     let bin = words.unwrap_or_else(|| dir.into_iter().collect());
     GradeDocument {
         replay: request.replay.clone(),
+        confinement: crate::confine::confinement(
+            suite
+                .items
+                .iter()
+                .any(|item| matches!(item.kind, ItemKind::Cluster(_))),
+        ),
         interrupted,
         start: start.map(Box::new),
         ..GradeDocument::new(&suite.name, &suite.title, &bin, items)

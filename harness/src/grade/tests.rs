@@ -19,6 +19,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         seed: "0x1".to_owned(),
         time_mode: TimeMode::Real,
         level: Level::Real,
+        confinement: Default::default(),
         level_why: vec!["real time was asked for".to_owned()],
         remarks: Vec::new(),
         replayable: false,
@@ -193,8 +194,7 @@ fn grade_small(stopped: bool) -> (GradeDocument, RecordingWatcher) {
         program: Some(Program {
             bin,
             args: Vec::new(),
-            env: Vec::new(),
-            dir: None,
+            ..Default::default()
         }),
         replaces: false,
         programs: None,

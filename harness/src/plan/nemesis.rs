@@ -113,9 +113,19 @@ pub(super) fn schedule(seed: Seed, options: &RunOptions) -> Vec<PlannedFault> {
     let mut all = Vec::new();
     for fault in kinds {
         let mut random = seed.stream(&format!("faults/{fault}"));
-        let mut at_ns = random.unit() * mean_ns;
-        while at_ns < end_ns * 0.95 {
-            let length_ns = (0.5 + random.unit()) * mean_ns;
+        // Many writes and reads on both sides of one long cut give a side channel away.
+        let is_once = fault == Fault::Isolate;
+        let mut at_ns = if is_once {
+            end_ns / 4.0
+        } else {
+            random.unit() * mean_ns
+        };
+        while at_ns < end_ns * if is_once { 0.5 } else { 0.95 } {
+            let length_ns = if is_once {
+                end_ns / 2.0
+            } else {
+                (0.5 + random.unit()) * mean_ns
+            };
             let until_ns = (at_ns + length_ns).min(end_ns);
             let (what, action) = draw(fault, options.node_count, &mut random);
             all.push(PlannedFault {
@@ -134,8 +144,11 @@ pub(super) fn schedule(seed: Seed, options: &RunOptions) -> Vec<PlannedFault> {
 
 fn draw(fault: Fault, nodes: usize, random: &mut Stream) -> (String, FaultAction) {
     match fault {
-        Fault::Partition => {
-            let drawn = partition::draw(nodes, random);
+        Fault::Partition | Fault::Isolate => {
+            let drawn = match fault {
+                Fault::Isolate => partition::isolate(nodes, random),
+                _ => partition::draw(nodes, random),
+            };
             let effect = LinkEffect {
                 cut: true,
                 ..LinkEffect::default()
@@ -260,7 +273,8 @@ fn victims(nodes: usize, random: &mut Stream) -> Vec<usize> {
 mod tests {
     use super::*;
 
-    const KINDS: [Fault; 9] = [
+    const KINDS: [Fault; 10] = [
+        Fault::Isolate,
         Fault::Partition,
         Fault::Oneway,
         Fault::Loss,

@@ -38,6 +38,15 @@ pub(crate) fn draw(nodes: usize, random: &mut Stream) -> Partition {
         .map(|(kind, _)| *kind)
         .collect();
     let kind = random.pick(&possible).copied().unwrap_or(Kind::One);
+    of_kind(kind, nodes, random)
+}
+
+/// Draws one node against the rest.
+pub(crate) fn isolate(nodes: usize, random: &mut Stream) -> Partition {
+    of_kind(Kind::One, nodes, random)
+}
+
+fn of_kind(kind: Kind, nodes: usize, random: &mut Stream) -> Partition {
     let mut order: Vec<usize> = (0..nodes).collect();
     random.shuffle(&mut order);
     match kind {

@@ -8,6 +8,7 @@
 mod compare;
 mod recorded;
 mod report;
+mod seal;
 mod story;
 
 pub use compare::{Comparison, Divergence, compare};
@@ -16,3 +17,4 @@ pub use report::{Circumstances, in_a_sentence, is_same, report};
 
 #[cfg(test)]
 mod tests;
+pub(crate) use seal::seal;

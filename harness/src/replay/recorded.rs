@@ -142,14 +142,23 @@ impl Recorded {
         let program = Program {
             bin: words.next().unwrap_or_default().into(),
             args: words.collect(),
-            env: Vec::new(),
-            dir: None,
+            ..Default::default()
         };
         let there = self.environment.as_ref().map(|e| Path::new(&e.directory));
         match there.map(|directory| program.anchored(directory)) {
             Some(anchored) if anchored.bin.is_file() => anchored,
             _ => program,
         }
+    }
+
+    /// Whether this user recorded it, with the program that it names.
+    #[must_use]
+    pub fn is_own(&self) -> bool {
+        let sealed = self
+            .environment
+            .as_ref()
+            .and_then(|there| there.seal.clone());
+        sealed.is_some() && sealed == super::seal(&self.program())
     }
 
     /// Whether the run was in real time, so that it does not repeat exactly.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use checker::recorded::Val;
 use checker::{Budget, History, ModelKind, Settings, Verdict};
-use results::run_dir::HISTORY;
+use results::run_dir::{HISTORY, open_regular};
 use results::trace::Trace;
 use workloads::workload_of;
 
@@ -25,9 +25,7 @@ pub(super) fn of_run(dir: &Path, trace: &mut Trace) -> Option<()> {
     let promised = workload_of(&Recorded::open(dir).ok()?.plan.options)
         .ok()?
         .linearizable()?;
-    let file = Some(dir.join(HISTORY))
-        .filter(|file| file.metadata().is_ok_and(|file| file.len() < MAX_BYTES))?;
-    let (mut history, _) = checker::read(std::fs::File::open(file).ok()?).ok()?;
+    let (mut history, _) = checker::read(open_regular(&dir.join(HISTORY), MAX_BYTES).ok()?).ok()?;
     let settings = promised.settings(&mut history.values);
     let is_own = |number: &u32| {
         let f = &*history.functions[usize::from(history.ops()[*number as usize].function)];

@@ -7,6 +7,7 @@ use serde_json::Value;
 use workloads::random::Seed;
 use workloads::{RunOptions, workload_of};
 
+use crate::confine;
 use crate::supervisor::Program;
 
 /// The program and its arguments, as in documents.
@@ -48,7 +49,7 @@ pub fn again_command(
     if let Some(dir) = dir {
         text += &format!(" --dir {}", quoted(&dir.to_string_lossy()));
     }
-    text += &format!(" --seed {seed}");
+    text += &format!(" --seed {seed}{}", confine::words());
     let args = program.map_or(&[][..], |program| &program.args);
     if !args.is_empty() {
         text.push_str(" --");
@@ -63,7 +64,7 @@ pub fn again_command(
 /// `splitbrain replay DIR`.
 #[must_use]
 pub fn replay_command(directory: &Path) -> String {
-    format!("splitbrain replay {}", quoted(&directory.to_string_lossy()))
+    format!("splitbrain replay {}", quoted(&directory.to_string_lossy())) + &confine::words()
 }
 
 /// `splitbrain test ...` with everything that is not a default. A workload file is the copy in the
@@ -79,7 +80,7 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
     words.push(quoted(&program.bin.to_string_lossy()));
     words.extend(flags(options));
     words.push("--seed".to_owned());
-    words.push(seed.to_string());
+    words.push(seed.to_string() + &confine::words());
     if !program.args.is_empty() {
         words.push("--".to_owned());
         words.extend(program.args.iter().map(|a| quoted(a)));
@@ -142,8 +143,7 @@ mod tests {
         let program = Program {
             bin: "./my node.py".into(),
             args: vec!["-v".to_owned(), "it's".to_owned()],
-            env: Vec::new(),
-            dir: None,
+            ..Default::default()
         };
         let options = RunOptions {
             workload: "broadcast".to_owned(),

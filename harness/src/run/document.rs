@@ -51,6 +51,7 @@ pub(super) fn write(
         level: end.trust.level,
         level_why: end.trust.why_not_higher,
         remarks: end.trust.remarks,
+        confinement: crate::confine::confinement(false),
         replayable,
         replay: if replayable {
             replay_command(directory.path())

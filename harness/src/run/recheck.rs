@@ -34,6 +34,10 @@ pub fn recheck(
         checks.interrupted();
     }
     let mut judged = checks.finish().checks;
+    if verdict.confinement.sandbox_open.is_empty() {
+        // Journals of earlier versions do not say which node wrote a message.
+        judged.retain(|check| check.name != workloads::SIDE_CHANNEL);
+    }
     // The comparison with a second run is none of the recorded events.
     let compared = verdict
         .checks

@@ -38,7 +38,7 @@ pub(super) fn replay_events(
         let line = JournalLine::parse(text).map_err(damaged(directory, JOURNAL))?;
         // An invocation comes before its request is sent, a completion after its reply arrived.
         while let Some(next) = operations.front()
-            && next.precedes(&line)
+            && next.precedes(&line, &messages)
         {
             operations.pop_front().iter().for_each(|op| sink(&op.event));
         }
@@ -63,14 +63,14 @@ struct Entry {
 
 impl Entry {
     /// Whether it happened before this line of the journal was written.
-    fn precedes(&self, line: &JournalLine<'_>) -> bool {
+    fn precedes(&self, line: &JournalLine<'_>, sent: &Messages<'_>) -> bool {
         let time_ns = self.event.time_ns();
         let is_invocation = matches!(self.event, Event::Invoke(_));
         match (time_ns.cmp(&line.time), self.message) {
             (std::cmp::Ordering::Less, _) | (std::cmp::Ordering::Equal, None) => true,
             (std::cmp::Ordering::Greater, _) => false,
             (_, Some(message)) if is_invocation => line.id.is_none_or(|id| id >= message),
-            (_, Some(message)) => line.id != Some(message),
+            (_, Some(message)) => sent.bodies.contains_key(&message) && line.id != Some(message),
         }
     }
 }

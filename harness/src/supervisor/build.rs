@@ -1,9 +1,11 @@
 //! Builds: a copy of a directory, and a command that runs to its end in it.
 
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
+use results::run_dir::open_regular;
 use tokio::sync::mpsc;
 
 use super::{ExitStatus, Limits, NodeEventKind, Program, StderrLog, Supervisor};
@@ -11,8 +13,30 @@ use super::{ExitStatus, Limits, NodeEventKind, Program, StderrLog, Supervisor};
 /// Directories that no program needs.
 const LEFT_OUT: &[&str] = &[".git", "runs"];
 
-/// Copies files, directories and symbolic links.
+/// Maximum size of what is handed in.
+pub(crate) const MAX_COPY_BYTES: u64 = 2 << 30;
+
+/// Copies a regular file, without its set-user-id bit; the number of its bytes.
+pub(crate) fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
+    let mut file = open_regular(from, max_bytes)?;
+    let mode = file.metadata()?.mode() & 0o777;
+    io::copy(
+        &mut file,
+        &mut fs::File::options()
+            .write(true)
+            .create_new(true)
+            .mode(mode)
+            .open(to)?,
+    )
+}
+
+/// Copies files, directories and symbolic links, which it does not follow.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+    copy_within(from, to, MAX_COPY_BYTES).map(drop)
+}
+
+/// The number of bytes that are left afterwards.
+fn copy_within(from: &Path, to: &Path, mut left_bytes: u64) -> io::Result<u64> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
@@ -23,14 +47,14 @@ pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
         let (source, target) = (entry.path(), to.join(&name));
         let kind = entry.file_type()?;
         if kind.is_dir() {
-            copy_tree(&source, &target)?;
+            left_bytes = copy_within(&source, &target, left_bytes)?;
         } else if kind.is_symlink() {
             std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
         } else if kind.is_file() {
-            fs::copy(&source, &target)?;
+            left_bytes = left_bytes.saturating_sub(copy_file(&source, &target, left_bytes)?);
         }
     }
-    Ok(())
+    Ok(left_bytes)
 }
 
 /// A command that did not exit with 0.

@@ -8,7 +8,8 @@ use super::outbox::Outbox;
 use super::process_table::ProcessTable;
 use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
-use super::{Setting, child, lock, variables};
+use super::{Setting, child, lock};
+use crate::confine::environment;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::io;
@@ -212,8 +213,8 @@ async fn spawn_serially(
 fn spawn(setting: &Setting, node: usize) -> Result<(Child, Pid), StartError> {
     let program = &setting.program;
     program.check()?;
-    let spawned = std::fs::create_dir_all(setting.directory(node))
-        .and_then(|()| command(setting, node).spawn())
+    let spawned = command(setting, node)
+        .and_then(|mut command| command.spawn())
         .map_err(|error| StartError::diagnose(program, &error))?;
     let pid = spawned
         .id()
@@ -223,32 +224,26 @@ fn spawn(setting: &Setting, node: usize) -> Result<(Child, Pid), StartError> {
     pid.map(|pid| (spawned, pid)).ok_or_else(no_id)
 }
 
-fn command(setting: &Setting, node: usize) -> Command {
-    let directory = setting.directory(node);
-    let mut command = Command::new(&setting.program.bin);
-    for (name, value) in variables::changes(std::env::vars_os()) {
-        match value {
-            Some(value) => command.env(name, value),
-            None => command.env_remove(name),
-        };
-    }
+fn command(setting: &Setting, node: usize) -> io::Result<Command> {
+    let (program, home) = (&setting.program, setting.home(node));
+    let directory = program.dir.as_ref().unwrap_or(&home);
+    std::fs::create_dir_all(&home)?;
+    std::fs::create_dir_all(directory)?;
+    let mut command = Command::new(&program.bin);
     command
-        .args(&setting.program.args)
-        .envs(
-            setting
-                .program
-                .env
-                .iter()
-                .map(|(name, value)| (name, value)),
-        )
+        .args(&program.args)
+        .env_clear()
+        .envs(environment(program, &home))
         .env(MARK, setting.mark(node))
-        .env("PWD", &directory)
-        .current_dir(&directory)
+        .current_dir(directory)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     child::prepare(command.as_std_mut());
-    command
+    if let Some(sandbox) = setting.sandboxes.of(&home)? {
+        sandbox.wrap(command.as_std_mut());
+    }
+    Ok(command)
 }
 
 /// Reads all output of the process and waits for its exit.

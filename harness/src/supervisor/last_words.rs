@@ -28,7 +28,8 @@ impl End {
             return plain;
         }
         if let Some(words) = LastWords::of(stderr) {
-            let error = Some(words.to_string());
+            let hint = crate::confine::hint(&words.error).map(|hint| format!(" ({hint})"));
+            let error = Some(format!("{words}{}", hint.unwrap_or_default()));
             return Self { error, ..plain };
         }
         let how = match stderr.iter().rfind(|line| !is_noise(line)) {

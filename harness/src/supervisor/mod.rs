@@ -26,9 +26,8 @@ mod stderr_log;
 mod streams;
 #[cfg(test)]
 pub(crate) mod tests;
-pub(crate) mod variables;
 
-pub(crate) use build::{Unfinished, copy_tree, run_to_end};
+pub(crate) use build::{MAX_COPY_BYTES, Unfinished, copy_file, copy_tree, run_to_end};
 pub use event::{Exit, ExitStatus, LineBatch, NodeEvent, NodeEventKind};
 pub use hints::Language;
 pub use last_words::{End, LastWords};
@@ -36,11 +35,12 @@ pub use lifecycle::{Lifecycle, Step};
 pub use limits::Limits;
 pub(crate) use lines::{LineSplitter, Piece};
 pub use outbox::Undelivered;
-pub use program::Program;
 pub(crate) use program::find_in_path;
+pub use program::{GoCache, Program};
 pub use start_error::StartError;
 pub(crate) use stderr_log::StderrLog;
 
+use crate::confine::Sandboxes;
 use census::ProcessTableCache;
 use event::Reporter;
 use incarnation::Incarnation;
@@ -64,6 +64,7 @@ pub struct Supervisor {
 /// Shared by all incarnations of all nodes.
 struct Setting {
     program: Program,
+    sandboxes: Sandboxes,
     nodes_dir: PathBuf,
     limits: Limits,
     /// Identifies this supervisor among all running ones.
@@ -109,6 +110,7 @@ impl Supervisor {
                 NodeFiles::create(&nodes_dir, id, &limits)
             })
             .collect::<io::Result<Vec<_>>>()?;
+        let program = program.anchored(&here);
         let credit = || Arc::new(Semaphore::new(limits.unread_bytes));
         let handles = node_ids.iter().map(|_| Node {
             credit: credit(),
@@ -120,7 +122,8 @@ impl Supervisor {
             events,
             closing: watch::channel(false).0,
             setting: Arc::new(Setting {
-                program: program.anchored(&here),
+                sandboxes: Sandboxes::new(&program, &nodes_dir),
+                program,
                 nodes_dir,
                 limits,
                 token: unique_token(),
@@ -273,6 +276,10 @@ impl Drop for Supervisor {
                 task.abort();
             }
         }
+        // A program that works elsewhere has only temporary files there.
+        for node in (0..self.nodes.len()).filter(|_| self.setting.program.dir.is_some()) {
+            let _ = results::run_dir::remove_tree(&self.setting.home(node));
+        }
     }
 }
 
@@ -285,9 +292,9 @@ impl Node {
 }
 
 impl Setting {
-    fn directory(&self, node: usize) -> PathBuf {
-        let own = || self.nodes_dir.join(&self.nodes[node].id);
-        self.program.dir.clone().unwrap_or_else(own)
+    /// The directory of a node's own files.
+    fn home(&self, node: usize) -> PathBuf {
+        self.nodes_dir.join(&self.nodes[node].id)
     }
 
     /// The value of the environment variable that marks the processes of a node.

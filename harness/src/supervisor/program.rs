@@ -4,17 +4,34 @@ use std::env;
 use std::path::{Path, PathBuf};
 
 /// The program that the user asked to run.
-#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Program {
     /// A path, or a bare name that is looked up in `PATH`.
     pub bin: PathBuf,
     /// Its arguments.
     pub args: Vec<String>,
-    /// Environment variables added to the harness's own.
+    /// Environment variables added to those of all programs.
     pub env: Vec<(String, String)>,
     /// Working directory; by default each node gets its own. Relative paths of the program begin
     /// there, and its arguments are left as they are.
     pub dir: Option<PathBuf>,
+    /// All that was handed in with it, which it may read; by default the directory that it is in.
+    pub folder: Option<PathBuf>,
+    /// Its use of Go's caches.
+    pub go_cache: GoCache,
+}
+
+/// The use of the caches of Go that all programs share. Without them every build would compile the
+/// standard library.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum GoCache {
+    /// None: it has its own.
+    #[default]
+    Own,
+    /// `go run` after a build.
+    Reads,
+    /// `go build`, which executes nothing of what it builds.
+    Fills,
 }
 
 impl Program {
@@ -24,8 +41,7 @@ impl Program {
         Self {
             bin: bin.into(),
             args: args.to_vec(),
-            env: Vec::new(),
-            dir: None,
+            ..Default::default()
         }
     }
 
@@ -35,11 +51,13 @@ impl Program {
     /// `--bin python3 -- node.py` works. A bare name found neither in `PATH` nor in `here` is kept.
     #[must_use]
     pub fn anchored(&self, here: &Path) -> Self {
+        let folder = self.folder.as_ref().map(|folder| tidy(here.join(folder)));
         if let Some(dir) = &self.dir {
             let dir = here.join(dir);
             return Self {
                 bin: self.find_bin(&dir),
                 dir: Some(dir),
+                folder,
                 ..self.clone()
             };
         }
@@ -50,8 +68,8 @@ impl Program {
                 .iter()
                 .map(|arg| anchored_arg(arg, here))
                 .collect(),
-            env: self.env.clone(),
-            dir: None,
+            folder,
+            ..self.clone()
         }
     }
 
@@ -114,8 +132,7 @@ mod tests {
         Program {
             bin: bin.into(),
             args,
-            env: Vec::new(),
-            dir: None,
+            ..Default::default()
         }
     }
 

@@ -34,8 +34,7 @@ fn run_in(case: &Case, bin: &Path, dir: &Path) -> TranscriptRun {
     let program = Program {
         bin: bin.into(),
         args: Vec::new(),
-        env: Vec::new(),
-        dir: None,
+        ..Default::default()
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -149,7 +149,7 @@ fn a_solid_failure_is_shrunk_and_a_flaky_one_is_named() {
         "c.toml",
         &counters("seeds = 1\nshrink = true\n[[program]]\nname = 'once'\nbin = './once.sh'"),
     );
-    let cells = desk.json("campaign c.toml --out c")["cells"].take();
+    let cells = desk.json("campaign c.toml --sandbox off --out c")["cells"].take();
     assert_eq!(
         [0, 1, 2].map(|at| format!("{} {}", cells[at]["invalid"], cells[at]["flaky"])),
         ["1 1", "0 0", "1 0"]

@@ -9,6 +9,7 @@ mod desk;
 mod pages;
 #[path = "../exact/skip.rs"]
 mod skip;
+mod strangers;
 
 use desk::Desk;
 use serde_json::Value;

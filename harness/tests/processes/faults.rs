@@ -198,7 +198,7 @@ fn every_fault_leaves_the_reference_node_valid() {
     let kinds = Fault::ALL.iter().filter(|fault| **fault != Fault::Skew);
     let programs = kinds.map(|fault| (fault, Program::reference("broadcast")));
     let programs: Vec<_> = programs.collect();
-    assert_eq!(programs.len(), 8);
+    assert_eq!(programs.len(), 9);
     let runs: Vec<_> = programs
         .iter()
         .map(|(fault, program)| (fault, faulty("broadcast", program, fault.word()).begun()))

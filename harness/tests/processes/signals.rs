@@ -109,8 +109,14 @@ fn sigterm_leaves_no_descendants_either() {
     };
     let running = in_the_middle(&node);
     until("all descendants", || {
-        // The harness itself, two nodes and three children of each.
-        (with_argument(&mark).len() == 1 + 2 * 4).then_some(())
+        // Two nodes and three children of each. The helpers of sandboxes look like the harness.
+        let harness = with_argument("--bin");
+        (with_argument(&mark)
+            .iter()
+            .filter(|pid| !harness.contains(pid))
+            .count()
+            == 2 * 4)
+            .then_some(())
     });
     signal(&running, Signal::SIGTERM);
     let outcome = running.wait();

@@ -167,7 +167,7 @@ fn a_program_that_remembers_its_last_run_is_found_out() {
     );
     fs::write(&script, remembers).expect("written");
     let args = "test -q -w broadcast --bin ./node.sh --out run --node-count 1 --time-limit 2 \
-                --rate 10 --seed 7 --verify";
+                --rate 10 --seed 7 --verify --sandbox off";
     splitbrain(dir.path(), &args.split_whitespace().collect::<Vec<_>>());
     let verdict = json(&dir.path().join("run/verdict.json"));
     if verdict["time_mode"] == "real" {

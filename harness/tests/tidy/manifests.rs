@@ -23,7 +23,8 @@ pub(crate) const ROOMS: &[Room] = &[
     room("workloads", "workloads", &["checker", "protocol"]),
     room("nodes", "nodes", &["protocol"]),
     room("results", "results", &["checker"]),
-    room("vtime", "harness/vtime", &[]),
+    room("sandbox", "harness/sandbox", &[]),
+    room("vtime", "harness/vtime", &["sandbox"]),
     room(
         "harness",
         "harness",
@@ -33,6 +34,7 @@ pub(crate) const ROOMS: &[Room] = &[
             "workloads",
             "nodes",
             "results",
+            "sandbox",
             "vtime",
         ],
     ),

@@ -81,7 +81,7 @@ impl Source {
 
     /// The directory of its crate.
     pub(crate) fn room(&self) -> &str {
-        const NESTED: [&str; 2] = ["workloads/protocol", "harness/vtime"];
+        const NESTED: [&str; 3] = ["workloads/protocol", "harness/sandbox", "harness/vtime"];
         let is_in = |dir: &&&str| Path::new(&self.path).starts_with(**dir);
         match NESTED.iter().find(is_in) {
             Some(dir) => dir,

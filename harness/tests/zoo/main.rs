@@ -54,7 +54,7 @@ fn passes(node: &str) {
             }
         }
     }
-    assert_eq!(runs, (5 + 3 * 11) * 4);
+    assert_eq!(runs, (5 + 3 * 12) * 4);
 }
 
 fn is_caught(node: &str) {

@@ -83,6 +83,7 @@ fn command(words: &[String]) -> Command {
         .to_vec(),
         directory: "/tmp".into(),
         stderr: None,
+        sandbox: None,
     }
 }
 

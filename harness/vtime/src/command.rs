@@ -64,6 +64,8 @@ pub struct Command {
     pub directory: PathBuf,
     /// Where its stderr goes. `None`: it comes as [`What::Stderr`].
     pub stderr: Option<File>,
+    /// What confines it. It must let [`crate::World::stand_ins`] be read.
+    pub sandbox: Option<sandbox::Sandbox>,
 }
 
 /// How a node's clocks differ from the world's.

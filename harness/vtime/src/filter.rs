@@ -167,6 +167,16 @@ const TRAPPED: &[i64] = &[
     libc::SYS_semtimedop,
 ];
 
+/// Those that `page.S` makes without a stop.
+const FREE: [i64; 6] = [
+    libc::SYS_read,
+    libc::SYS_poll,
+    libc::SYS_epoll_wait,
+    libc::SYS_epoll_pwait,
+    libc::SYS_pselect6,
+    libc::SYS_fstat,
+];
+
 /// Whether a call is trapped, whatever its arguments.
 pub(crate) fn traps(call: i64) -> bool {
     TRAPPED.contains(&call)
@@ -182,15 +192,7 @@ pub(crate) fn program() -> Vec<sock_filter> {
         jump(JUMP_AT_LEAST, X32, 0, 1),
         step(RETURN, NOT_THERE),
     ];
-    // Calls of ours, made by the program itself.
-    code.extend([
-        step(LOAD, WHERE_LOW),
-        jump(JUMP_EQUAL, page::AFTER_FREE_CALL, 0, 3),
-        step(LOAD, WHERE_HIGH),
-        jump(JUMP_EQUAL, 0, 0, 1),
-        step(RETURN, ALLOW),
-        step(LOAD, NUMBER),
-    ]);
+    code.extend(free_calls());
     for (calls, answer) in [(TRAPPED, TRAP), (ABSENT, NOT_THERE), (UNNEEDED, DONE)] {
         for &call in calls {
             code.push(jump(JUMP_EQUAL, call as u32, 0, 1));
@@ -213,6 +215,24 @@ pub(crate) fn program() -> Vec<sock_filter> {
         step(RETURN, TRAP),
         step(RETURN, ALLOW),
     ]);
+    code
+}
+
+/// Lets the calls of the clock page pass. A program can jump there with any call, so the place
+/// alone is not enough.
+fn free_calls() -> Vec<sock_filter> {
+    let length = 2 * FREE.len() as u8;
+    let mut code = vec![
+        step(LOAD, WHERE_LOW),
+        jump(JUMP_EQUAL, page::AFTER_FREE_CALL, 0, length + 3),
+        step(LOAD, WHERE_HIGH),
+        jump(JUMP_EQUAL, 0, 0, length + 1),
+        step(LOAD, NUMBER),
+    ];
+    for call in FREE {
+        code.extend([jump(JUMP_EQUAL, call as u32, 0, 1), step(RETURN, ALLOW)]);
+    }
+    code.push(step(LOAD, NUMBER));
     code
 }
 
@@ -283,6 +303,9 @@ mod tests {
             assert_eq!(decide(free, call), ALLOW);
             assert_eq!(decide(free + 2, call), TRAP);
             assert_eq!(decide(free | 1 << 32, call), TRAP);
+        }
+        for call in (0..500).filter(|call| !FREE.contains(call)) {
+            assert_eq!(decide(free, call), decide(free + 2, call), "{call}");
         }
     }
 

@@ -26,6 +26,7 @@ fn try_program(path: &str) -> Result<Abilities, Error> {
         env: Vec::new(),
         directory: "/".into(),
         stderr: None,
+        sandbox: None,
     };
     world.start(0, &command)?;
     let handle = world

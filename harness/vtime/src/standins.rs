@@ -13,12 +13,14 @@ pub(crate) struct StandIns {
 }
 
 impl StandIns {
+    pub(crate) fn directory(&mut self) -> Option<PathBuf> {
+        self.directory = self.directory.take().or_else(new_directory);
+        self.directory.clone()
+    }
+
     /// The path of a new file with this content; `None` when none can be made.
     pub(crate) fn file(&mut self, content: &[u8]) -> Option<Vec<u8>> {
-        if self.directory.is_none() {
-            self.directory = Some(new_directory()?);
-        }
-        let path = self.directory.as_ref()?.join(self.made.to_string());
+        let path = self.directory()?.join(self.made.to_string());
         self.made += 1;
         fs::write(&path, content).ok()?;
         Some(path.into_os_string().into_vec())

@@ -32,6 +32,9 @@ pub struct EnvironmentDocument {
     /// Where the nodes' directories were; absent in virtual time, where it is always the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nodes_dir: Option<String>,
+    /// A keyed hash of the program's words, by which `replay` knows the runs of its user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seal: Option<String>,
 }
 
 /// Splitbrain itself.

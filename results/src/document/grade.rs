@@ -28,6 +28,9 @@ pub struct GradeDocument {
     /// The command that does this again.
     #[serde(default)]
     pub replay: String,
+    /// The sandbox that programs ran in.
+    #[serde(flatten)]
+    pub confinement: super::Confinement,
     /// Whether it was stopped before its end (Ctrl-C, SIGTERM).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
@@ -55,6 +58,7 @@ impl GradeDocument {
             max_points: items.iter().map(|item| item.max_points).sum(),
             verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
             replay: String::new(),
+            confinement: super::Confinement::default(),
             interrupted: false,
             start: None,
             items,

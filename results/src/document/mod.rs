@@ -4,6 +4,7 @@
 
 pub mod check;
 mod class;
+mod confinement;
 mod environment;
 mod evidence;
 mod grade;
@@ -16,6 +17,7 @@ mod verdict;
 pub use check::{CheckDocument, CheckedOp};
 pub use checker::run::{LatencyMs, MessageCounts, OpCounts};
 pub use class::{ClassDocument, SharedMistake, Submission};
+pub use confinement::{Confinement, SandboxLevel};
 pub use environment::{EnvironmentDocument, FileRole, Harness, Processor, ProgramFile};
 pub use evidence::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep};
 pub use grade::{GradeDocument, ItemResult, Mismatch};

@@ -35,6 +35,7 @@ pub(crate) fn invalid() -> VerdictDocument {
         seed: "0x2a".to_owned(),
         time_mode: TimeMode::Real,
         level: Level::Real,
+        confinement: Default::default(),
         level_why: vec!["real time was asked for".to_owned()],
         remarks: Vec::new(),
         replayable: false,
@@ -311,6 +312,7 @@ pub(crate) fn environment() -> EnvironmentDocument {
     };
     let owned = |words: &[&str]| words.iter().map(|&w| w.to_owned()).collect();
     EnvironmentDocument {
+        seal: None,
         schema: EnvironmentDocument::SCHEMA.to_owned(),
         harness: Harness {
             version: "0.1.0".to_owned(),

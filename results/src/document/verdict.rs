@@ -35,6 +35,9 @@ pub struct VerdictDocument {
     /// What else was noticed about how the programs ran.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
+    /// The sandbox that programs ran in.
+    #[serde(flatten)]
+    pub confinement: super::Confinement,
     /// Whether a replay must give the same journal.
     pub replayable: bool,
     /// The hash of the uncompressed journal: `blake3:...`.

@@ -64,7 +64,8 @@ pub struct HistoryReader {
 
 impl HistoryReader {
     pub(super) fn open(path: &Path) -> Result<Self, RunDirError> {
-        let file = File::open(path).map_err(RunDirError::read(path))?;
+        let file =
+            super::open_regular(path, super::MAX_RECORD_BYTES).map_err(RunDirError::read(path))?;
         Ok(Self {
             path: path.to_owned(),
             lines: BufReader::new(file),

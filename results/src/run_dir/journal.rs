@@ -124,7 +124,7 @@ struct Unpacked {
 
 impl Unpacked {
     fn open(path: &Path) -> io::Result<Self> {
-        let file = File::open(path)?;
+        let file = super::open_regular(path, super::MAX_RECORD_BYTES)?;
         Ok(Self {
             packed_bytes: file.metadata()?.len(),
             decoder: Decoder::new(file)?,

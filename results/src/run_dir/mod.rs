@@ -19,8 +19,9 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 pub use error::RunDirError;
+pub(crate) use files::MAX_RECORD_BYTES;
 use files::read_text;
-pub use files::{read_json, write_atomically, write_json};
+pub use files::{open_regular, read_json, write_atomically, write_json};
 pub use history::{HistoryReader, HistoryWriter};
 pub use hold::Hold;
 pub use journal::{JournalReader, JournalWriter, hash_of_journal};

@@ -1,6 +1,5 @@
 //! The last lines of a text file, without reading all of it.
 
-use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
@@ -14,7 +13,7 @@ const LINE_CHARS: usize = 300;
 
 /// The last lines of a file, as text, shortened; blank ones are left out.
 pub fn tail_of(path: &Path, lines: usize) -> io::Result<Vec<String>> {
-    let mut file = File::open(path)?;
+    let mut file = super::open_regular(path, super::MAX_RECORD_BYTES)?;
     let len = file.metadata()?.len();
     file.seek(SeekFrom::Start(len.saturating_sub(TAIL_BYTES)))?;
     let mut bytes = Vec::new();

@@ -1,7 +1,6 @@
 //! Reads a trace from the files of a run, in one pass over each.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
@@ -12,7 +11,9 @@ use serde::Deserialize;
 use super::model::{Fault, Finding, Message, Op, Step, Trace};
 use crate::document::VerdictDocument;
 use crate::quote::shorten_bytes;
-use crate::run_dir::{JournalEvent, JournalLine, RunDir, RunDirError};
+use crate::run_dir::{
+    JournalEvent, JournalLine, MAX_RECORD_BYTES, RunDir, RunDirError, open_regular,
+};
 
 /// The bodies of all messages share this number of bytes; one of the evidence may have more.
 const BODIES_BYTES: u64 = 16 << 20;
@@ -247,10 +248,9 @@ fn kind_of(body: &str) -> String {
 pub(super) fn log_of(path: &Path, most_bytes: u64) -> Vec<(u64, String)> {
     let read = |path: &Path, most_bytes: u64| {
         let mut bytes = Vec::new();
-        // A node may have put a link or a pipe there. What cannot be read is shown as empty.
-        if path.symlink_metadata().is_ok_and(|file| file.is_file()) {
-            let _ = File::open(path).and_then(|file| file.take(most_bytes).read_to_end(&mut bytes));
-        }
+        // What cannot be read is shown as empty.
+        let _ = open_regular(path, MAX_RECORD_BYTES)
+            .and_then(|file| file.take(most_bytes).read_to_end(&mut bytes));
         bytes
     };
     let (log, times) = (

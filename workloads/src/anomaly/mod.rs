@@ -47,6 +47,17 @@ n1 -> n0  request_vote_ok term 3 granted     (n1 votes for n0)
 n1 -> n2  request_vote_ok term 3 granted     <- a node has one vote in a term",
     },
     AnomalyDef {
+        name: "side-channel",
+        meaning: "A node showed a value that no chain of delivered messages can have brought it, so \
+                  the nodes share something else: a file, memory, a socket, a lock. They stand for \
+                  separate machines, and may only send messages. The sum of a counter can also be \
+                  ahead of its messages because something is counted twice.",
+        example: "\
+(n0 is cut off from all others)
+c1 -> n1  broadcast 4711
+c2 -> n0  read    n0 -> c2  read_ok [4711]   <- nothing has reached n0 since",
+    },
+    AnomalyDef {
         name: "duplicate-id",
         meaning: "An id was given out twice. The usual causes are a counter that every node \
                   starts at the same number, a counter that begins again after a restart, the \

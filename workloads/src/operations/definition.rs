@@ -100,6 +100,21 @@ impl OpDef {
             .is_some_and(|(name, _)| *name == "key")
     }
 
+    /// Whether its requests have something of earlier answers that is no value of its model.
+    pub(crate) fn passes_on_answers(&self) -> bool {
+        let is_plain =
+            |name| self.model.is_some() && ["key", "value", "from", "offset"].contains(name);
+        self.variables.sources.iter().any(|(name, source)| {
+            let all = match source {
+                Source::Mostly(both) => &both[..],
+                one => std::slice::from_ref(one),
+            };
+            all.iter()
+                .any(|one| matches!(one, Source::Seen | Source::Before))
+                && !is_plain(name)
+        })
+    }
+
     pub(super) fn shape(&self) -> Shape {
         self.function.map_or(Shape::Any, |function| function.shape)
     }

@@ -19,8 +19,8 @@ mod variables;
 mod written;
 
 pub(crate) use clients::Clients;
-pub(crate) use definition::Operations;
 pub use definition::Required;
+pub(crate) use definition::{OpDef, Operations};
 pub use examples::Rpc;
 pub(crate) use exchange::{Exchange, Meaning, WrittenExchange};
 pub(crate) use written::{Common, WrittenOp};

@@ -105,7 +105,14 @@ impl Rule {
     }
 
     /// Its messages as they are written, for documents.
-    pub(crate) fn messages(&self) -> Vec<String> {
+    pub(super) fn messages(&self) -> Vec<String> {
+        let all = self.patterns();
+        all.map(|one| one.whole.shown(&Bindings::default()))
+            .collect()
+    }
+
+    /// The same, each after the word for its role.
+    pub(crate) fn messages_with_roles(&self) -> Vec<String> {
         let verb = match self.verb {
             Verb::AtMost { .. } => "minus",
             Verb::Needs(_) => "needs",
@@ -118,9 +125,8 @@ impl Rule {
             .iter()
             .map(|_| "when")
             .chain(std::iter::repeat(verb));
-        let all = roles.zip(self.patterns());
-        all.map(|(role, one)| format!("{role} {}", one.whole.shown(&Bindings::default())))
-            .collect()
+        let all = roles.zip(self.messages());
+        all.map(|(role, one)| format!("{role} {one}")).collect()
     }
 
     /// Whether it uses a variable.

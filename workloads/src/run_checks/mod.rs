@@ -1,5 +1,6 @@
 //! Judges a whole run: the checks that every run has, those of its workload, and its statistics.
 
+use checker::Verdict;
 use checker::run::CheckResult;
 
 use crate::Event;
@@ -9,6 +10,7 @@ use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::problem::Judge;
 use crate::rules::RulesMonitor;
+use crate::side_channel::{Outcome, SideChannel};
 use crate::workload::{self, Workload};
 
 mod availability;
@@ -29,6 +31,7 @@ use guard::Guarded;
 pub struct RunChecks {
     checks: Vec<Guarded>,
     rules: Guarded<Vec<CheckResult>>,
+    side_channel: Option<Guarded<Outcome>>,
     stats: StatsFold,
     options: RunOptions,
 }
@@ -36,8 +39,8 @@ pub struct RunChecks {
 /// What is known about a run when it is over.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Judgement {
-    /// The checks in a fixed order: `protocol crash progress`, the workload's own, then
-    /// `availability` and `limits` where they were asked for.
+    /// The checks in a fixed order: `protocol crash progress`, the workload's own, `side-channel`,
+    /// then `availability` and `limits` where they were asked for.
     pub checks: Vec<CheckResult>,
     /// Counts and latencies.
     pub stats: Stats,
@@ -74,6 +77,8 @@ impl RunChecks {
         Self {
             checks: checks.into_iter().map(Guarded::new).collect(),
             rules: Guarded::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
+            side_channel: SideChannel::new(workload, setup.node_ids)
+                .map(|monitor| Guarded::new(Box::new(monitor))),
             stats: StatsFold::default(),
             options: options.clone(),
         }
@@ -83,6 +88,9 @@ impl RunChecks {
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
         self.rules.on_event(event);
+        if let Some(monitor) = &mut self.side_channel {
+            monitor.on_event(event);
+        }
         for check in &mut self.checks {
             check.on_event(event);
         }
@@ -96,7 +104,9 @@ impl RunChecks {
     /// Whether a check is already sure of a violation.
     #[must_use]
     pub fn is_violated(&self) -> bool {
-        self.checks.iter().any(Guarded::is_violated) || self.rules.is_violated()
+        self.checks.iter().any(Guarded::is_violated)
+            || self.rules.is_violated()
+            || self.side_channel.iter().any(Guarded::is_violated)
     }
 
     /// Whether more time would not change any result: see [`Monitor::has_converged`].
@@ -125,11 +135,19 @@ impl RunChecks {
         let stats = self.stats.finish();
         let finish = |check: Guarded| check.finish().unwrap_or_else(|unknown| unknown);
         let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
-        let own = checks.len() - usize::from(self.options.availability.is_some());
-        checks.splice(
-            own..own,
-            self.rules.finish().unwrap_or_else(|unknown| vec![unknown]),
+        let availability = checks.pop_if(|_| self.options.availability.is_some());
+        checks.extend(self.rules.finish().unwrap_or_else(|unknown| vec![unknown]));
+        let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
+        let is_right = self.options.without.is_empty() && checks.iter().all(is_valid);
+        checks.extend(
+            self.side_channel
+                .and_then(|monitor| match monitor.finish() {
+                    Ok(found) => (found.is_certain || is_right || is_valid(&found.result))
+                        .then_some(found.result),
+                    Err(unknown) => Some(unknown),
+                }),
         );
+        checks.extend(availability);
         checks.extend(limits::check(&self.options, &stats, &checks));
         Judgement { checks, stats }
     }

@@ -123,7 +123,7 @@ mod tests {
                 _ => 0.5,
             });
             let total: f64 = seconds.sum();
-            assert!(total < 25.0, "{}: {total}", suite.name);
+            assert!(total < 30.0, "{}: {total}", suite.name);
         }
     }
 

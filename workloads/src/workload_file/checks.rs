@@ -11,7 +11,14 @@ use crate::workload::{CheckDef, Guaranteed, Judge};
 use crate::{anti_entropy, echo, lww_kv, unique_ids, vector_kv};
 
 /// The checks that runs of every workload can have.
-pub(super) const COMMON: [&str; 5] = ["protocol", "crash", "progress", "availability", "limits"];
+pub(super) const COMMON: [&str; 6] = [
+    "protocol",
+    "crash",
+    "progress",
+    crate::SIDE_CHANNEL,
+    "availability",
+    "limits",
+];
 
 /// A check for each model that the operations have, and those that `[check.NAME]` names.
 pub(super) fn of_operations(

@@ -121,10 +121,6 @@ fn what_would_go_wrong_in_silence_is_told() {
             "[op.a]\nok = { value = null }".to_owned(),
             "TOML has no null",
         ),
-        (
-            "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\npermits = 3".to_owned(),
-            "only a semaphore",
-        ),
         ("[op.a]\nresend = 30".to_owned(), "from 0 to 1"),
         (
             "[op.a]\nafter = 'b'\n[op.b]\nafter = 'a'".to_owned(),
@@ -223,4 +219,10 @@ fn exercises_are_what_the_schema_allows() {
     }
     let wrong = json!({"workload": {"modell": "kv"}});
     assert!(!validator.is_valid(&wrong));
+}
+
+#[test]
+fn permits_are_no_capacity() {
+    let file = "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\npermits = 3";
+    assert_told(&[(file.to_owned(), "only a semaphore")]);
 }

@@ -50,7 +50,7 @@ pub(crate) struct CampaignArgs {
 
     /// Write here instead of below runs/. What is there of the same plan is not run again.
     #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    pub(super) out: Option<PathBuf>,
 
     /// Which clock runs have.
     #[arg(long, value_enum, default_value_t = Time::Auto)]
@@ -61,7 +61,7 @@ pub(crate) struct CampaignArgs {
     format: Format,
 
     #[command(flatten)]
-    limits: LimitFlags,
+    pub(super) limits: LimitFlags,
 
     #[command(flatten)]
     reports: ReportFlags,

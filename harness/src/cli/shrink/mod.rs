@@ -17,6 +17,7 @@ use crate::plan::{Plan, PlannedFault};
 use crate::replay::Recorded;
 use crate::run::Clock;
 use crate::shrink::{Row, Shrinker, Size, Target, Trial};
+use crate::supervisor::Program;
 use bench::{Bench, Out};
 
 pub(super) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, Failure> {
@@ -26,11 +27,14 @@ pub(super) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, Failure> {
 /// Shrinks a run of a campaign, and prints nothing.
 pub(super) fn in_silence(
     run: &Path,
+    program: &Program,
     limits: &LimitFlags,
     output: &Output,
 ) -> Result<Exit, Failure> {
     let args = ShrinkArgs {
         run: run.to_owned(),
+        bin: Some(program.bin.clone()),
+        args: program.args.clone(),
         out: None,
         max_runs: 200,
         max_seconds: 60,
@@ -43,14 +47,11 @@ pub(super) fn in_silence(
 fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<Exit, Failure> {
     let recorded = Recorded::open(&args.run)?;
     let target = target_of(&recorded)?;
+    let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
+    let program = super::replay::program(&recorded, given, "shrink", &args.run)?;
     output.say(&format!("Looking for a smaller run in which {target}."));
     let mut bench = Bench {
-        again: Again::new(
-            recorded.program(),
-            Clock::Auto,
-            args.limits.budget(),
-            output,
-        )?,
+        again: Again::new(program, Clock::Auto, args.limits.budget(), output)?,
         out: Out::new(out_of(args, &recorded))?,
         target,
     };

@@ -44,8 +44,7 @@ fn program(bin: impl Into<PathBuf>) -> Program {
     Program {
         bin: bin.into(),
         args: Vec::new(),
-        env: Vec::new(),
-        dir: None,
+        ..Default::default()
     }
 }
 

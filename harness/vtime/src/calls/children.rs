@@ -98,7 +98,7 @@ fn collect(world: &mut World, call: &Call, child: ProcessId) -> Answer {
     let mut amend = Amend::default();
     let at = usize::from(call.number == libc::SYS_waitid);
     amend.args[at] = Some(call.args[at]);
-    registers.set_arg(at, real as u64);
+    registers.set_arg(at, world.ids.inner(real) as u64);
     if call.number == libc::SYS_waitid {
         amend.args[0] = Some(call.args[0]);
         registers.set_arg(0, u64::from(libc::P_PID));

@@ -44,7 +44,10 @@ pub(super) fn is_meant(call: &Call, path: &[u8]) -> bool {
         }
         _ => format!("/proc/{tid}/cwd"),
     };
-    let found = std::fs::metadata(Path::new(&base).join(path));
+    let found = std::fs::metadata(match path.strip_prefix("/") {
+        Ok(path) => Path::new(&format!("/proc/{tid}/root")).join(path),
+        Err(_) => Path::new(&base).join(path),
+    });
     found.is_ok_and(|file| file.file_type().is_fifo())
 }
 

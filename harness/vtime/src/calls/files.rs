@@ -44,7 +44,9 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
             error(libc::EFAULT)
         };
     }
-    let other = match stand_in(path, &shown, |id| world.ids.to_real(id)) {
+    let node = world.node_of(call.thread);
+    let inner = |id| Some(world.ids.inner(world.ids.meant_by(node, id)?));
+    let other = match stand_in(path, &shown, inner) {
         StandIn::Keep => return Answer::Pass,
         StandIn::Path(path) => path,
         StandIn::Content(_) | StandIn::Uuid if is_link => return Answer::Pass,

@@ -157,7 +157,7 @@ fn shared_key(call: &Call, address: u64) -> Option<Key> {
         ((from..to).contains(&address) && shared).then_some(Key::Shared {
             device: hex(major)? << 32 | hex(minor)?,
             inode,
-            offset: start + (address - from),
+            offset: start + address.checked_sub(from)?,
         })
     })
 }

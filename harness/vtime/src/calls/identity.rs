@@ -52,11 +52,11 @@ fn translate(world: &World, call: &Call, index: usize) -> Answer {
     if given <= 0 {
         return Answer::Pass;
     }
-    let Some(real) = world.ids.to_real(given) else {
+    let Some(real) = world.ids.meant_by(world.node_of(call.thread), given) else {
         return error(libc::ESRCH);
     };
     let mut registers = world.thread(call.thread).registers;
-    registers.set_arg(index, real as u64);
+    registers.set_arg(index, world.ids.inner(real) as u64);
     set_registers(call.memory.0, &registers);
     let mut amend = Amend::default();
     amend.args[index] = Some(call.args[index]);

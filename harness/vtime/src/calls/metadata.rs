@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use super::{Answer, Call};
 use crate::machine_time::since_1970_ns;
 use crate::model::files::Real;
+use crate::raw::descriptors;
 use crate::world::World;
 use crate::world::table::{Amend, ThreadId};
 
@@ -112,7 +113,7 @@ fn from_here(world: &mut World, call: &Call) -> Option<Answer> {
         libc::SYS_newfstatat => call.args[2],
         _ => return None,
     };
-    let found = match Place::of(call)?.look() {
+    let found = match Place::of(world, call)?.look() {
         Ok(found) => found,
         Err(error) => {
             let is_missing = error.raw_os_error() == Some(libc::ENOENT) && has_name(call);
@@ -138,11 +139,13 @@ fn has_name(call: &Call) -> bool {
 struct Place {
     path: PathBuf,
     follows: bool,
+    /// The program's root, if it has its own: paths and links must not lead out of it.
+    root: Option<PathBuf>,
 }
 
 impl Place {
     /// The file that a call asks for; nothing for those that are others for everybody.
-    fn of(call: &Call) -> Option<Self> {
+    fn of(world: &World, call: &Call) -> Option<Self> {
         let (directory, flags) = match call.number {
             libc::SYS_stat => (libc::AT_FDCWD, 0),
             libc::SYS_lstat => (libc::AT_FDCWD, libc::AT_SYMLINK_NOFOLLOW),
@@ -160,20 +163,29 @@ impl Place {
             return is_descriptor.then(|| Self {
                 path: base.into(),
                 follows: true,
+                root: None,
             });
         }
         let name = Path::new(OsStr::from_bytes(call.path.as_ref()?));
         let is_elsewhere = ELSEWHERE
             .iter()
             .any(|directory| name.starts_with(directory));
+        let has_root = world.nodes[world.node_of(call.thread)].init.is_some();
+        let base = match has_root && name.is_relative() {
+            true => std::fs::read_link(base).ok()?,
+            false => base.into(),
+        };
         (!is_elsewhere).then(|| Self {
-            path: Path::new(&base).join(name),
+            path: base.join(name),
+            root: has_root.then(|| format!("/proc/{tid}/root").into()),
             follows: flags & libc::AT_SYMLINK_NOFOLLOW == 0,
         })
     }
 
     fn look(&self) -> std::io::Result<std::fs::Metadata> {
-        if self.follows {
+        if let Some(root) = &self.root {
+            descriptors::find_in_root(root, &self.path, self.follows)?.metadata()
+        } else if self.follows {
             std::fs::metadata(&self.path)
         } else {
             std::fs::symlink_metadata(&self.path)
@@ -218,7 +230,8 @@ fn stat(found: &std::fs::Metadata) -> [u8; 144] {
 fn file(world: &mut World, call: &Call, at: u64, layout: &Layout) {
     if let Some(mut told) = call.memory.block(at, layout.bytes) {
         // Not all calls tell when it came into being.
-        let born = || Place::of(call).and_then(|place| place.look().ok());
+        let place = Place::of(world, call);
+        let born = || place.and_then(|place| place.look().ok());
         show(world, call, &mut told, layout, || {
             born().as_ref().map_or(0, born_ns)
         });

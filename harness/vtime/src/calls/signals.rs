@@ -14,7 +14,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
         libc::SYS_kill => kill(world, call),
         libc::SYS_tkill => one_thread(world, call, 0),
         libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => one_thread(world, call, 1),
-        libc::SYS_rt_sigqueueinfo => match process(world, call.int(0)) {
+        libc::SYS_rt_sigqueueinfo => match process(world, call, call.int(0)) {
             Some(to) => send(world, call, to),
             None => error(libc::ESRCH),
         },
@@ -37,7 +37,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
 fn kill(world: &mut World, call: &Call) -> Answer {
     let to = call.int(0);
     if to > 0 {
-        return match process(world, to) {
+        return match process(world, call, to) {
             Some(to) => send(world, call, to),
             None => error(libc::ESRCH),
         };
@@ -58,8 +58,8 @@ fn kill(world: &mut World, call: &Call) -> Answer {
 }
 
 /// The living process that a program means by this id.
-fn process(world: &World, shown: i32) -> Option<ProcessId> {
-    let real = world.ids.to_real(shown)?;
+fn process(world: &World, call: &Call, shown: i32) -> Option<ProcessId> {
+    let real = world.ids.meant_by(world.node_of(call.thread), shown)?;
     let mut all = world.processes.iter();
     let found = all.find(|(_, p)| p.tid == real && p.ended.is_none());
     found.map(|(id, _)| *id)
@@ -74,10 +74,10 @@ fn send(world: &mut World, call: &Call, to: ProcessId) -> Answer {
         return Answer::Return(0);
     }
     let receiver = world.receiver_of(to, signal);
-    let real = world.processes[&to].tid as u64;
+    let real = world.ids.inner(world.processes[&to].tid) as u64;
     let [_, number, info, ..] = call.args;
     let (tid, is_queued) = (
-        receiver.map(|id| world.thread(id).tid as u64),
+        receiver.map(|id| world.ids.inner(world.thread(id).tid) as u64),
         call.number == libc::SYS_rt_sigqueueinfo,
     );
     let (sending, args) = match tid {
@@ -95,15 +95,15 @@ fn send(world: &mut World, call: &Call, to: ProcessId) -> Answer {
 fn one_thread(world: &mut World, call: &Call, index: usize) -> Answer {
     let Some(to) = world
         .ids
-        .to_real(call.int(index))
+        .meant_by(world.node_of(call.thread), call.int(index))
         .and_then(|real| world.thread_with(real))
     else {
         return error(libc::ESRCH);
     };
     let mut args = call.args;
-    args[index] = world.thread(to).tid as u64;
+    args[index] = world.ids.inner(world.thread(to).tid) as u64;
     if index == 1 {
-        args[0] = world.process_of(to).tid as u64;
+        args[0] = world.ids.inner(world.process_of(to).tid) as u64;
     }
     let signal = call.int(index + 1);
     if signal == libc::SIGKILL {
@@ -121,7 +121,7 @@ fn one_thread(world: &mut World, call: &Call, index: usize) -> Answer {
 fn by_descriptor(world: &mut World, call: &Call) -> Answer {
     let real = children::process_of_descriptor(call, call.int(0));
     let shown = real.and_then(|real| world.ids.to_virtual(real));
-    let Some(to) = shown.and_then(|shown| process(world, shown)) else {
+    let Some(to) = shown.and_then(|shown| process(world, call, shown)) else {
         return Answer::Pass;
     };
     let signal = call.int(1);

@@ -15,6 +15,8 @@ pub(crate) struct Ids {
     next: Vec<i32>,
     to_real: BTreeMap<i32, i32>,
     to_virtual: BTreeMap<i32, i32>,
+    /// By real id: the node, and the id in its pid namespace, which its system calls take.
+    inner: BTreeMap<i32, (usize, i32)>,
 }
 
 impl Ids {
@@ -24,6 +26,7 @@ impl Ids {
             next: (0..=nodes).map(first_of).collect(),
             to_real: BTreeMap::new(),
             to_virtual: BTreeMap::new(),
+            inner: BTreeMap::new(),
         }
     }
 
@@ -53,8 +56,31 @@ impl Ids {
         self.to_virtual.insert(real, shown);
     }
 
+    /// Says whose a real id is, and what it is in the pid namespace of that node.
+    pub(crate) fn place(&mut self, real: i32, node: usize, inner: i32) {
+        self.inner.insert(real, (node, inner));
+    }
+
+    /// The id for a system call of the node that a real one belongs to.
+    pub(crate) fn inner(&self, real: i32) -> i32 {
+        self.inner.get(&real).map_or(real, |(_, inner)| *inner)
+    }
+
+    /// The real id that a node means; it cannot mean those of other nodes.
+    pub(crate) fn meant_by(&self, node: usize, shown: i32) -> Option<i32> {
+        let real = self.to_real(shown)?;
+        (self.inner.get(&real)?.0 == node).then_some(real)
+    }
+
+    /// The id that a node sees for one that the kernel has told it.
+    pub(crate) fn told_to(&self, node: usize, inner: i32) -> Option<i32> {
+        let (real, _) = self.inner.iter().find(|(_, own)| **own == (node, inner))?;
+        self.to_virtual(*real)
+    }
+
     /// A real id is gone.
     pub(crate) fn release(&mut self, real: i32) {
+        self.inner.remove(&real);
         if let Some(shown) = self.to_virtual.remove(&real) {
             self.to_real.remove(&shown);
         }

@@ -1,9 +1,11 @@
 //! Descriptors: pipes to nodes, and a look at the descriptors of other processes.
 #![expect(unsafe_code, reason = "pidfd_getfd and pipe sizes have no safe form")]
 
+use std::ffi::CString;
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::path::Path;
 
 use libc::{c_int, c_short};
 
@@ -31,6 +33,27 @@ pub(crate) fn without_waiting(end: OwnedFd) -> io::Result<File> {
         check(libc::fcntl(fd, libc::F_SETFL, flags | libc::O_NONBLOCK))?;
     }
     Ok(File::from(end))
+}
+
+/// Finds a file, without opening it, as a process with this root would.
+pub(crate) fn find_in_root(root: &Path, path: &Path, follows: bool) -> io::Result<File> {
+    let root = File::open(root)?;
+    let path = CString::new(path.as_os_str().as_encoded_bytes())?;
+    let flags = libc::O_PATH | libc::O_CLOEXEC | if follows { 0 } else { libc::O_NOFOLLOW };
+    let how = [flags as u64, 0, libc::RESOLVE_IN_ROOT];
+    // SAFETY: `how` is a `struct open_how`, and the descriptor is new.
+    unsafe {
+        match libc::syscall(
+            libc::SYS_openat2,
+            root.as_raw_fd(),
+            path.as_ptr(),
+            &raw const how,
+            size_of_val(&how),
+        ) {
+            -1 => Err(io::Error::last_os_error()),
+            found => Ok(File::from_raw_fd(found as RawFd)),
+        }
+    }
 }
 
 /// A handle of a process, for [`borrow`].

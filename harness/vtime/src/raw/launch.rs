@@ -9,6 +9,7 @@ use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use libc::{c_int, c_ulong, pid_t, sock_filter};
+use sandbox::{Forked, Init, Sandbox};
 
 use super::trace::{self, Stop, Waited};
 
@@ -27,11 +28,14 @@ pub(crate) struct Launch<'a> {
     pub(crate) stdout: &'a OwnedFd,
     pub(crate) stderr: &'a OwnedFd,
     pub(crate) filter: &'a [sock_filter],
+    pub(crate) sandbox: Option<&'a Sandbox>,
 }
 
 /// A child that has executed its program and is stopped before its first instruction.
 pub(crate) struct Launched {
     pub(crate) tid: pid_t,
+    /// Keeps its namespaces.
+    pub(crate) init: Option<Init>,
     /// Whether its addresses are the same every time.
     pub(crate) fixed_addresses: bool,
     /// Whether reading the processor's time stamp is trapped.
@@ -42,6 +46,7 @@ pub(crate) struct Launched {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
     Fork,
+    Sandbox,
     Trace,
     Filter,
     Directory,
@@ -70,20 +75,18 @@ pub(crate) fn launch(launch: &Launch<'_>) -> Result<Launched, Failed> {
     let args = pointers(launch.args);
     let env = pointers(launch.env);
     // SAFETY: the child makes only async-signal-safe calls until it executes or exits.
-    let tid = unsafe { libc::fork() };
-    if tid < 0 {
-        return Err(failed(Step::Fork)(io::Error::last_os_error()));
-    }
-    if tid == 0 {
+    let (tid, init) = match unsafe { Sandbox::fork(launch.sandbox) }.map_err(failed(Step::Fork))? {
         // SAFETY: this is the child; all memory it needs was made before.
-        unsafe { be_born(launch, &args, &env, &theirs) };
-    }
+        Forked::Child => unsafe { be_born(launch, &args, &env, &theirs) },
+        Forked::Parent { child, init } => (child, init),
+    };
     drop(theirs);
     let stopped = follow(tid);
     let report = read_report(&ours);
     if stopped && report[0] == 0 {
         return Ok(Launched {
             tid,
+            init,
             fixed_addresses: report[2] & 1 != 0,
             traps_tsc: report[2] & 2 != 0,
         });
@@ -97,6 +100,7 @@ pub(crate) fn launch(launch: &Launch<'_>) -> Result<Launched, Failed> {
         1 => Step::Filter,
         2 => Step::Directory,
         3 => Step::Execute,
+        5 => Step::Sandbox,
         _ => Step::Trace,
     };
     Err(Failed {
@@ -167,6 +171,13 @@ unsafe fn be_born(
             let report: Report = [step, *libc::__errno_location(), flags];
             libc::write(report_fd, report.as_ptr().cast(), size_of::<Report>());
         };
+        if launch
+            .sandbox
+            .is_some_and(|sandbox| sandbox.confine().is_err())
+        {
+            say(5, 0);
+            libc::_exit(126);
+        }
         // First to high numbers, so that none overwrites another.
         let ends = [launch.stdin, launch.stdout, launch.stderr];
         for (fd, end) in ends.iter().enumerate() {
@@ -192,7 +203,7 @@ unsafe fn be_born(
             say(4, 0);
             libc::_exit(126);
         }
-        libc::raise(libc::SIGSTOP);
+        libc::kill(libc::getpid(), libc::SIGSTOP);
         if libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || !filter(launch.filter) {
             say(1, 0);
             libc::_exit(126);

@@ -335,3 +335,13 @@ fn ask(request: libc::c_uint, tid: Tid, address: usize, data: usize) -> io::Resu
         Ok(())
     }
 }
+
+/// The id of a thread in its own pid namespace.
+pub(crate) fn inner_id(tid: Tid) -> Option<Tid> {
+    let status = std::fs::read(format!("/proc/{tid}/status")).ok()?;
+    let status = String::from_utf8_lossy(&status);
+    let ids = status
+        .lines()
+        .find_map(|line| line.strip_prefix("NSpid:"))?;
+    ids.split_ascii_whitespace().next_back()?.parse().ok()
+}

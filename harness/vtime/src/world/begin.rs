@@ -46,8 +46,14 @@ impl World {
             stdout: &out_write,
             stderr: &err_write,
             filter: &filter::program(),
+            sandbox: command.sandbox.as_ref(),
         })
         .map_err(|failed| start_error(failed, command))?;
+        self.nodes[node].init = launched.init;
+        self.nodes[node].is_confined = command
+            .sandbox
+            .as_ref()
+            .is_some_and(sandbox::Sandbox::confines_files);
         let plain = command.directory.canonicalize();
         self.nodes[node].directory = plain.unwrap_or_else(|_| command.directory.clone());
         self.abilities.fixed_addresses &= launched.fixed_addresses;
@@ -137,6 +143,11 @@ impl World {
         let node = self.processes[&process].node;
         let shown = self.ids.next(node);
         self.ids.bind(shown, tid);
+        let inner = self.nodes[node]
+            .init
+            .as_ref()
+            .and_then(|_| trace::inner_id(tid));
+        self.ids.place(tid, node, inner.unwrap_or(tid));
         self.figures.threads += 1;
         let id = self.new_id();
         self.threads.insert(
@@ -329,6 +340,7 @@ fn start_error(failed: Failed, command: &Command) -> Error {
     let what = match failed.step {
         Step::Execute => format!("{}: {error}", command.program.to_string_lossy()),
         Step::Directory => format!("{}: {error}", command.directory.display()),
+        Step::Sandbox => format!("its sandbox: {error}"),
         Step::Fork => format!("fork: {error}"),
         Step::Trace | Step::Filter => {
             return Error::Unavailable {

@@ -285,6 +285,7 @@ impl World {
             .map(|(id, _)| *id)
             .collect();
         gone.into_iter().for_each(|id| self.forget_process(id));
+        self.nodes[node].init = None;
     }
 
     pub(crate) fn is_alive(&self, id: ProcessId) -> bool {

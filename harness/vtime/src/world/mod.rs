@@ -154,6 +154,11 @@ impl World {
         self.launch(node, command)
     }
 
+    /// The directory of the files that programs open in place of those of `/proc`.
+    pub fn stand_ins(&mut self) -> Option<std::path::PathBuf> {
+        self.standins.directory()
+    }
+
     /// Kills all processes of a node. No event follows; what it wrote to stdout and was not told by
     /// now is lost.
     pub fn kill(&mut self, node: usize) {
@@ -173,7 +178,10 @@ impl World {
     /// Files that a node wrote outside its own directory are told if they are still there.
     fn note_what_it_left(&mut self, node: usize) {
         let written = std::mem::take(&mut self.nodes[node].left_outside);
-        if let Some(left) = written.iter().find(|path| path.exists()) {
+        if let Some(left) = written
+            .iter()
+            .find(|path| !self.nodes[node].is_confined && path.exists())
+        {
             let what = format!(
                 "it leaves files outside its own directory, such as {}; the next run finds them",
                 left.display()

@@ -98,7 +98,10 @@ impl World {
         let is_child = signal == libc::SIGCHLD && (1..=6).contains(&code);
         // With SI_QUEUE the sender tells that itself, by the id that it sees.
         if is_child || matches!(code, libc::SI_USER | libc::SI_TKILL) {
-            put(layout.sender, self.sender(sender));
+            put(
+                layout.sender,
+                self.ids.told_to(self.node_of(id), sender).unwrap_or(0),
+            );
         }
         let thread = self.thread_mut(id);
         if code == libc::SI_TKILL && thread.sent_to_process & bit(signal) != 0 {
@@ -338,11 +341,6 @@ impl World {
             libc::SYS_pause => Some(0),
             _ => self.own_mask(id).map(|_| 0),
         }
-    }
-
-    /// Who sent a signal, as programs see it.
-    pub(super) fn sender(&self, real: trace::Tid) -> trace::Tid {
-        self.ids.to_virtual(real).unwrap_or(0)
     }
 
     /// An interrupted sleep says how much of it is left.

@@ -226,6 +226,10 @@ pub(crate) struct Node {
     /// Processes begun in this start.
     pub(crate) processes: u32,
     pub(crate) main: Option<ProcessId>,
+    /// Keeps its namespaces, if it has any.
+    pub(crate) init: Option<sandbox::Init>,
+    /// Whether it cannot leave files outside its directory.
+    pub(crate) is_confined: bool,
     pub(crate) stdin: Option<File>,
     pub(crate) unsent: VecDeque<u8>,
     pub(crate) stdin_ends: bool,

@@ -76,6 +76,7 @@ pub(crate) fn command(path: &str, args: &[&str]) -> Command {
         env: vec![text("PATH=/usr/bin:/bin")],
         directory: "/".into(),
         stderr: None,
+        sandbox: None,
     }
 }
 

@@ -26,6 +26,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
             stats.virtual_s.unwrap_or(stats.wall_s),
             run.level.word()
         ),
+        format!("sandbox: {}", run.confinement),
     ];
     let messages = match &stats.links {
         Some(links) => (links.requests.to_string(), "HTTP requests"),

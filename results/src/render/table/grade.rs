@@ -171,7 +171,7 @@ fn head_of(grade: &GradeDocument, style: Style) -> String {
     if !grade.bin.is_empty() {
         text += &format!(": {}", grade.bin.join(" "));
     }
-    text + "\n"
+    text + "\n" + &super::run::sandbox_of(&grade.confinement, style)
 }
 
 /// One row per item. If causes are listed above the table, each row is a single line with the

@@ -8,7 +8,7 @@ use super::anomaly::{evidence_of, proof_of};
 use super::grid::{Cell, Grid};
 use super::nodes::stderr_of;
 use super::stats::stats_of;
-use crate::document::{Level, VerdictDocument};
+use crate::document::{Confinement, Level, VerdictDocument};
 
 /// The report of one run: the verdict, evidence if it failed, all checks, statistics, and the
 /// command for a replay.
@@ -103,7 +103,15 @@ fn time_of(run: &VerdictDocument, style: Style) -> String {
         (_, None) if run.level_why.is_empty() => "real time".to_owned(),
         (_, None) => format!("real time: {}", run.level_why.join("; ")),
     };
-    paragraph(&text, 0, style.columns())
+    paragraph(&text, 0, style.columns()) + &sandbox_of(&run.confinement, style)
+}
+
+/// The sandbox; nothing for the documents of earlier versions.
+pub(super) fn sandbox_of(confinement: &Confinement, style: Style) -> String {
+    match confinement.sandbox_open.is_empty() {
+        true => String::new(),
+        false => paragraph(&format!("sandbox: {confinement}"), 0, style.columns()),
+    }
 }
 
 /// The run directory and the commands for it, which are not wrapped, so that they can be copied.

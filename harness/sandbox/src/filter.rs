@@ -1,0 +1,164 @@
+//! The seccomp filters: system calls that reach what neither namespaces nor Landlock separate.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use seccompiler::SeccompCmpOp::{self, Eq, MaskedEq, Ne};
+use seccompiler::{
+    BackendError, BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCondition, SeccompFilter,
+    SeccompRule, sock_filter,
+};
+
+use crate::{Layers, Policy};
+
+/// A call, and conditions on its arguments that all hold if it is refused.
+type Refusal = (i64, Vec<(u8, SeccompCmpOp, i32)>);
+
+/// Calls that look as if the kernel did not have them.
+const ABSENT: [i64; 14] = [
+    // Key rings belong to the user.
+    libc::SYS_add_key,
+    libc::SYS_keyctl,
+    libc::SYS_request_key,
+    // Their requests stand in memory, where no filter sees them.
+    libc::SYS_clone3,
+    libc::SYS_io_uring_setup,
+    // Other processes.
+    libc::SYS_pidfd_getfd,
+    libc::SYS_process_vm_readv,
+    libc::SYS_process_vm_writev,
+    // The usual ways into the kernel.
+    libc::SYS_bpf,
+    libc::SYS_perf_event_open,
+    libc::SYS_setns,
+    libc::SYS_syslog,
+    libc::SYS_unshare,
+    libc::SYS_userfaultfd,
+];
+
+/// What an IPC namespace would separate.
+const IPC: [i64; 13] = [
+    libc::SYS_mq_open,
+    libc::SYS_mq_unlink,
+    libc::SYS_msgctl,
+    libc::SYS_msgget,
+    libc::SYS_msgrcv,
+    libc::SYS_msgsnd,
+    libc::SYS_semctl,
+    libc::SYS_semget,
+    libc::SYS_semop,
+    libc::SYS_semtimedop,
+    libc::SYS_shmat,
+    libc::SYS_shmctl,
+    libc::SYS_shmget,
+];
+
+/// One filter for each error that calls get.
+pub(crate) fn filters(policy: &Policy, layers: Layers) -> Result<Vec<BpfProgram>, BackendError> {
+    if !layers.seccomp {
+        return Ok(Vec::new());
+    }
+    let absent = compile(absent(policy, layers), libc::ENOSYS)?;
+    let mut all = vec![[&without_x32(), &absent[..]].concat()];
+    let sockets = sockets(policy, layers);
+    if !sockets.is_empty() {
+        all.push(compile(sockets, libc::EAFNOSUPPORT)?);
+    }
+    Ok(all)
+}
+
+fn absent(policy: &Policy, layers: Layers) -> Vec<Refusal> {
+    let with_flag = |call, index, flag: i32| (call, vec![(index, MaskedEq(flag as u64), flag)]);
+    let other_requests = policy
+        .is_traced
+        .then_some((0, Ne, libc::PTRACE_TRACEME as i32));
+    let mut all = vec![
+        (libc::SYS_ptrace, other_requests.into_iter().collect()),
+        with_flag(libc::SYS_clone, 0, libc::CLONE_NEWUSER),
+        // Ways past a tracer.
+        with_flag(libc::SYS_clone, 0, libc::CLONE_UNTRACED),
+        with_flag(libc::SYS_clone, 0, libc::CLONE_PARENT),
+        with_flag(
+            libc::SYS_seccomp,
+            1,
+            libc::SECCOMP_FILTER_FLAG_NEW_LISTENER as i32,
+        ),
+    ];
+    all.extend(ABSENT.map(|call| (call, Vec::new())));
+    if !layers.namespaces {
+        all.extend(IPC.map(|call| (call, Vec::new())));
+        all.push((libc::SYS_prlimit64, vec![(0, Ne, 0)]));
+    }
+    all
+}
+
+fn sockets(policy: &Policy, layers: Layers) -> Vec<Refusal> {
+    let mut all = Vec::new();
+    if !policy.is_traced {
+        let network = [libc::AF_INET, libc::AF_INET6, libc::AF_NETLINK];
+        let families = network
+            .into_iter()
+            .filter(|_| policy.has_network)
+            .chain([libc::AF_UNIX]);
+        all.push((
+            libc::SYS_socket,
+            families.map(|family| (0, Ne, family)).collect(),
+        ));
+    }
+    if !layers.separates_named_sockets(policy.has_network) {
+        all.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
+        // One of such a pair can still send to any name.
+        let kinds = [libc::SOCK_DGRAM, libc::SOCK_RAW];
+        all.extend(kinds.map(|kind| (libc::SYS_socketpair, vec![(1, MaskedEq(0xf), kind)])));
+    }
+    all
+}
+
+fn compile(refusals: Vec<Refusal>, errno: i32) -> Result<BpfProgram, BackendError> {
+    let mut rules = BTreeMap::<i64, Vec<SeccompRule>>::new();
+    for (call, conditions) in refusals {
+        let of_call = rules.entry(call).or_default();
+        if !conditions.is_empty() {
+            let condition = |(index, op, value)| {
+                SeccompCondition::new(index, SeccompCmpArgLen::Dword, op, value as u64)
+            };
+            of_call.push(SeccompRule::new(
+                conditions
+                    .into_iter()
+                    .map(condition)
+                    .collect::<Result<_, _>>()?,
+            )?);
+        }
+    }
+    let refused = SeccompAction::Errno(errno.cast_unsigned());
+    SeccompFilter::new(
+        rules,
+        SeccompAction::Allow,
+        refused,
+        std::env::consts::ARCH.try_into()?,
+    )?
+    .try_into()
+}
+
+/// On x86-64 every call has a second number, which the library does not know.
+fn without_x32() -> [sock_filter; 3] {
+    let steps = [
+        (libc::BPF_LD | libc::BPF_ABS, 0, 0),
+        (libc::BPF_JMP | libc::BPF_JSET, 1, 0x4000_0000),
+        (
+            libc::BPF_RET,
+            0,
+            libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
+        ),
+    ];
+    steps.map(|(code, jf, k)| sock_filter {
+        code: code as u16,
+        jt: 0,
+        jf,
+        k,
+    })
+}
+
+pub(crate) fn apply(filter: &[sock_filter]) -> io::Result<()> {
+    seccompiler::apply_filter(filter).map_err(|_| io::Error::last_os_error())
+}

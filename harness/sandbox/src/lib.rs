@@ -1,0 +1,165 @@
+//! Confines a process, without privileges, a daemon or a container.
+//!
+//! A [`Policy`] says what a program may do, and [`Layers`] what this machine can enforce. A
+//! [`Sandbox`] prepares everything beforehand, because between fork and exec only system calls are
+//! allowed. What each layer prevents: `docs/sandbox.md`.
+//!
+//! - `view`: which files can be read and written.
+//! - `mounts`, `ruleset`: that view as a mount namespace, and for Landlock.
+//! - `namespaces`: the processes that a pid namespace needs.
+//! - `filter`: seccomp. `limits`: resources and capabilities.
+#![expect(
+    unsafe_code,
+    reason = "between fork and exec only raw calls are allowed"
+)]
+#![expect(
+    clippy::cast_lossless,
+    reason = "`call!` casts numbers and pointers alike"
+)]
+
+/// A system call, with its error. It neither allocates nor locks.
+macro_rules! call {
+    ($name:ident $(, $arg:expr)*) => {
+        // SAFETY: callers pass numbers, and pointers to memory that outlives the call.
+        match unsafe { libc::syscall(libc::$name $(, $arg as libc::c_long)*) } {
+            -1 => Err(std::io::Error::last_os_error()),
+            result => Ok(result as libc::c_int),
+        }
+    };
+}
+
+mod filter;
+mod layers;
+mod limits;
+mod mounts;
+mod namespaces;
+mod ruleset;
+mod view;
+
+use std::ffi::{CStr, CString};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+pub use layers::Layers;
+pub use namespaces::{Forked, Init};
+pub use view::{Access, View};
+
+/// What a program may do.
+#[derive(Debug, Clone)]
+pub struct Policy {
+    /// Its files.
+    pub view: View,
+    /// Its working directory.
+    pub directory: PathBuf,
+    /// Whether it shares the machine's network.
+    pub has_network: bool,
+    /// Whether its parent traces it, and answers its requests for sockets.
+    pub is_traced: bool,
+    /// Writable private memory of each process.
+    pub memory_bytes: u64,
+}
+
+/// Everything that one process needs to confine itself.
+#[derive(Debug)]
+pub struct Sandbox {
+    namespaces: Option<(namespaces::Namespaces, mounts::Mounts)>,
+    directory: CString,
+    limits: limits::Limits,
+    ruleset: Option<ruleset::Ruleset>,
+    filters: Vec<seccompiler::BpfProgram>,
+}
+
+impl Sandbox {
+    /// Prepares these layers.
+    ///
+    /// # Errors
+    /// When the kernel refuses a ruleset, or seccomp does not know the processor.
+    pub fn new(policy: &Policy, layers: Layers) -> io::Result<Self> {
+        let namespaces = || {
+            (
+                namespaces::Namespaces::new(policy),
+                mounts::Mounts::new(&policy.view, layers),
+            )
+        };
+        Ok(Self {
+            namespaces: layers.namespaces.then(namespaces),
+            directory: c_path(&policy.directory),
+            limits: limits::Limits::new(policy, layers),
+            ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
+            filters: filter::filters(policy, layers).map_err(io::Error::other)?,
+        })
+    }
+
+    /// Whether the view is enforced.
+    #[must_use]
+    pub fn confines_files(&self) -> bool {
+        self.namespaces.is_some() || self.ruleset.is_some()
+    }
+
+    /// Makes a command run in the sandbox. With namespaces the spawned process stays outside: it is
+    /// the program's parent, shares its process group, and ends as the program does.
+    pub fn wrap(self, command: &mut Command) {
+        let enter = move || {
+            if let Some((namespaces, _)) = &self.namespaces {
+                namespaces.enter_as_child()?;
+            }
+            self.confine()
+        };
+        // SAFETY: both functions make system calls only.
+        unsafe { command.pre_exec(enter) };
+    }
+
+    /// Forks a child of this process into the namespaces, as a tracer needs it. The child goes on
+    /// with [`Self::confine`].
+    ///
+    /// # Errors
+    /// When there are no more processes or namespaces.
+    ///
+    /// # Safety
+    /// The child may only make system calls, until it executes a program or exits.
+    pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<Forked> {
+        match sandbox.and_then(|sandbox| sandbox.namespaces.as_ref()) {
+            Some((namespaces, _)) => namespaces.fork(),
+            None => Ok(match namespaces::fork(0)? {
+                0 => Forked::Child,
+                child => Forked::Parent { child, init: None },
+            }),
+        }
+    }
+
+    /// Confines the child of [`Self::fork`], for good.
+    ///
+    /// # Errors
+    /// That of the first system call that fails. The program must not be executed then.
+    pub fn confine(&self) -> io::Result<()> {
+        self.limits.apply()?;
+        if let Some((_, mounts)) = &self.namespaces {
+            mounts.apply()?;
+        }
+        call!(SYS_chdir, self.directory.as_ptr())?;
+        limits::drop_privileges()?;
+        if let Some(ruleset) = &self.ruleset {
+            ruleset.apply()?;
+        }
+        self.filters.iter().try_for_each(|one| filter::apply(one))
+    }
+}
+
+/// A path with a zero byte names no file, and neither does the empty one.
+fn c_path(path: &Path) -> CString {
+    CString::new(path.as_os_str().as_bytes()).unwrap_or_default()
+}
+
+/// Writes a file of the kernel.
+fn write(path: &CStr, text: &[u8]) -> io::Result<()> {
+    let file = call!(SYS_openat, libc::AT_FDCWD, path.as_ptr(), libc::O_WRONLY)?;
+    let written = call!(SYS_write, file, text.as_ptr(), text.len());
+    call!(SYS_close, file).and(written).map(drop)
+}
+
+fn is_root() -> bool {
+    matches!(call!(SYS_getuid), Ok(0))
+}

@@ -1,0 +1,149 @@
+//! A view as a mount namespace: an empty root in memory, with bind mounts of what can be seen.
+
+use std::collections::BTreeMap;
+use std::ffi::{CStr, CString};
+use std::io;
+use std::path::Path;
+
+use libc::{AT_FDCWD, MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
+
+use crate::limits::PROCESSES;
+use crate::{Access, Layers, View, c_path};
+
+/// The new root is put together on top of this directory, which is the source of no bind mount.
+const STAGE: &str = "/proc";
+const EMPTY: &CStr = c"mode=755";
+const PRIVATE: &CStr = c"mode=1777,size=256m,nr_inodes=65536";
+
+/// What is done to a path.
+#[derive(Debug)]
+enum Step {
+    Directory,
+    File,
+    Link(CString),
+    Bind(CString),
+    /// A file system of a type, with options.
+    Mount(&'static CStr, &'static CStr),
+    ReadOnly {
+        recursively: bool,
+    },
+    Write(String),
+    PivotRoot,
+}
+
+/// The steps, in their order.
+#[derive(Debug)]
+pub(crate) struct Mounts(Vec<(CString, Step)>);
+
+impl Mounts {
+    pub(crate) fn new(view: &View, layers: Layers) -> Self {
+        let (root, proc) = (Path::new("/"), Path::new("/proc"));
+        // Ordered by path, so that a directory comes before what is in it.
+        let mut steps = BTreeMap::<&Path, Vec<Step>>::new();
+        let directories = view.passages.iter().map(|dir| dir.as_path()).chain([proc]);
+        let links = view
+            .links
+            .iter()
+            .map(|(at, to)| (at.as_path(), Step::Link(c_path(to))));
+        let points = view.places().map(|(at, _)| {
+            (
+                at,
+                if at.is_dir() {
+                    Step::Directory
+                } else {
+                    Step::File
+                },
+            )
+        });
+        for (path, step) in directories
+            .map(|dir| (dir, Step::Directory))
+            .chain(links)
+            .chain(points)
+        {
+            if path
+                .parent()
+                .is_some_and(|dir| !view.access(dir).is_shared())
+            {
+                steps.insert(path, vec![step]);
+            }
+        }
+        steps.insert(root, vec![Step::Mount(c"tmpfs", EMPTY)]);
+        let mut made = vec![root, proc];
+        for (path, access) in view.places() {
+            let read_only = |from| vec![Step::Bind(from), Step::ReadOnly { recursively: true }];
+            steps.entry(path).or_default().extend(match access {
+                Access::Read | Access::Device => read_only(c_path(path)),
+                Access::Write => vec![Step::Bind(c_path(path))],
+                Access::Private => vec![Step::Mount(c"tmpfs", PRIVATE)],
+                Access::Hidden if path.is_dir() => {
+                    made.push(path);
+                    vec![Step::Mount(c"tmpfs", EMPTY)]
+                }
+                Access::Hidden => read_only(c"/dev/null".into()),
+            });
+        }
+        // The first process of the namespace has the command line of the harness.
+        steps
+            .entry(proc)
+            .or_default()
+            .push(Step::Mount(c"proc", c"hidepid=ptraceable"));
+        if layers.pid_max && crate::is_root() {
+            steps.insert(
+                Path::new("/proc/sys/kernel/pid_max"),
+                vec![Step::Write(PROCESSES.to_string())],
+            );
+        }
+        let all = steps
+            .into_iter()
+            .flat_map(|(path, steps)| steps.into_iter().map(move |step| (path, step)));
+        let last = made
+            .into_iter()
+            .map(|path| (path, Step::ReadOnly { recursively: false }));
+        let all = all.chain(last).chain([(root, Step::PivotRoot)]);
+        let staged =
+            |path: &Path| c_path(&Path::new(STAGE).join(path.strip_prefix(root).unwrap_or(path)));
+        Self(all.map(|(path, step)| (staged(path), step)).collect())
+    }
+
+    /// Changes the root of a process in new mount and pid namespaces.
+    pub(crate) fn apply(&self) -> io::Result<()> {
+        call!(SYS_mount, 0, c"/".as_ptr(), 0, MS_REC | MS_PRIVATE, 0)?;
+        self.0.iter().try_for_each(|(path, step)| step.apply(path))
+    }
+}
+
+impl Step {
+    fn apply(&self, path: &CStr) -> io::Result<()> {
+        let at = path.as_ptr();
+        let result = match self {
+            Self::Directory => call!(SYS_mkdirat, AT_FDCWD, at, 0o755),
+            Self::File => call!(SYS_mknodat, AT_FDCWD, at, libc::S_IFREG, 0),
+            Self::Link(to) => call!(SYS_symlinkat, to.as_ptr(), AT_FDCWD, at),
+            Self::Bind(from) => call!(SYS_mount, from.as_ptr(), at, 0, MS_BIND | MS_REC, 0),
+            Self::Mount(kind, options) => {
+                let (kind, flags) = (kind.as_ptr(), MS_NOSUID | MS_NODEV);
+                call!(SYS_mount, kind, at, kind, flags, options.as_ptr())
+            }
+            Self::ReadOnly { recursively } => {
+                let set = [libc::MOUNT_ATTR_RDONLY, 0, 0, 0];
+                let flags = if *recursively { libc::AT_RECURSIVE } else { 0 };
+                call!(
+                    SYS_mount_setattr,
+                    AT_FDCWD,
+                    at,
+                    flags,
+                    set.as_ptr(),
+                    size_of_val(&set)
+                )
+            }
+            Self::Write(text) => return crate::write(path, text.as_bytes()),
+            Self::PivotRoot => {
+                let here = c".".as_ptr();
+                call!(SYS_chdir, at)?;
+                call!(SYS_pivot_root, here, here)?;
+                call!(SYS_umount2, here, libc::MNT_DETACH)
+            }
+        };
+        result.map(drop)
+    }
+}

@@ -1,0 +1,229 @@
+//! User, mount, pid, IPC and network namespaces.
+//!
+//! Only the children of a process get into its new pid namespace, and the first of them ignores
+//! most signals. So a helper makes the namespaces and forks twice: an init that only waits, and the
+//! program. When the init ends, the kernel kills everything in the namespace.
+
+use std::io::{self, Read};
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
+
+use libc::{
+    CLONE_NEWIPC, CLONE_NEWNET, CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWUSER, CLONE_PARENT, SIGCHLD,
+    SIGKILL, c_int, pid_t,
+};
+
+use crate::{Policy, write};
+
+/// Maximum time to wait for the end of a namespace.
+const END_TIMEOUT_S: i64 = 2;
+
+/// The side of a fork.
+#[derive(Debug)]
+pub enum Forked {
+    /// The new process.
+    Child,
+    /// The calling process.
+    Parent {
+        /// The new process.
+        child: pid_t,
+        /// Keeps its pid namespace, if it has one.
+        init: Option<Init>,
+    },
+}
+
+/// The first process of a pid namespace. Drop it after the others were waited for.
+#[derive(Debug)]
+pub struct Init(pid_t);
+
+impl Drop for Init {
+    fn drop(&mut self) {
+        if let Ok(process) = call!(SYS_kill, self.0, SIGKILL).and_then(|_| descriptor_of(self.0)) {
+            await_end(process.as_raw_fd(), END_TIMEOUT_S);
+        }
+        let _ = call!(SYS_wait4, self.0, 0, libc::WNOHANG, 0);
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Namespaces {
+    flags: c_int,
+    /// User and group are the same inside.
+    uid_map: String,
+    gid_map: String,
+}
+
+impl Namespaces {
+    pub(crate) fn new(policy: &Policy) -> Self {
+        let same = |id: io::Result<c_int>| format!("{0} {0} 1", id.unwrap_or(0).cast_unsigned());
+        let network = if policy.has_network { 0 } else { CLONE_NEWNET };
+        Self {
+            flags: CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC | network,
+            uid_map: same(call!(SYS_geteuid)),
+            gid_map: same(call!(SYS_getegid)),
+        }
+    }
+
+    fn unshare(&self) -> io::Result<()> {
+        // In a user namespace root could not read programs that belong to other users.
+        if call!(SYS_unshare, self.flags).is_ok() {
+            return Ok(());
+        }
+        call!(SYS_unshare, self.flags | CLONE_NEWUSER)?;
+        while_dumpable(|| {
+            write(c"/proc/self/setgroups", b"deny")?;
+            write(c"/proc/self/uid_map", self.uid_map.as_bytes())?;
+            write(c"/proc/self/gid_map", self.gid_map.as_bytes())
+        })
+    }
+
+    /// Returns in a child within the namespaces. The caller waits for it, and ends as it does.
+    pub(crate) fn enter_as_child(&self) -> io::Result<()> {
+        let own = call!(SYS_getpid)?;
+        self.unshare()?;
+        let init = fork_init(0, &descriptor_of(own)?)?;
+        // Programs tell themselves from other nodes by their ids.
+        let child = fork_as(own).or_else(|_| fork(0))?;
+        if child == 0 {
+            return Ok(());
+        }
+        let init = Init(init);
+        withdraw(0);
+        let status = wait(child);
+        drop(init);
+        if libc::WIFSIGNALED(status) {
+            let signal = libc::WTERMSIG(status);
+            // SAFETY: no handler is installed.
+            unsafe { libc::signal(signal, libc::SIG_DFL) };
+            block_signals(!(1 << (signal - 1)));
+            // A core dump would be one of the harness.
+            let _ = call!(SYS_prctl, libc::PR_SET_DUMPABLE, 0);
+            let _ = call!(SYS_kill, own, signal);
+        }
+        exit(libc::WEXITSTATUS(status))
+    }
+
+    /// Forks such that the program and the init are children of the caller.
+    pub(crate) fn fork(&self) -> io::Result<Forked> {
+        let (mut reader, writer) = io::pipe()?;
+        let owner = descriptor_of(call!(SYS_getpid)?)?;
+        let helper = fork(0)?;
+        if helper == 0 {
+            let tell = |id: pid_t| {
+                call!(
+                    SYS_write,
+                    writer.as_raw_fd(),
+                    &raw const id,
+                    size_of_val(&id)
+                )
+            };
+            let init = self
+                .unshare()
+                .and_then(|()| fork_init(CLONE_PARENT, &owner));
+            match init.and_then(tell).and_then(|_| fork(CLONE_PARENT)) {
+                Ok(0) => return Ok(Forked::Child),
+                child => exit(
+                    child
+                        .and_then(tell)
+                        .err()
+                        .and_then(|error| error.raw_os_error())
+                        .unwrap_or(0),
+                ),
+            }
+        }
+        drop(writer);
+        let status = wait(helper);
+        // The end of the pipe also tells that the init has closed its copies of our descriptors.
+        let mut told = Vec::new();
+        reader.read_to_end(&mut told)?;
+        let mut ids = told.as_chunks().0.iter().copied().map(pid_t::from_ne_bytes);
+        let init = ids.next().map(Init);
+        let child = ids
+            .next()
+            .ok_or(io::Error::from_raw_os_error(libc::WEXITSTATUS(status)))?;
+        Ok(Forked::Parent { child, init })
+    }
+}
+
+/// A process that is not dumpable does not own its files in `/proc`.
+pub(crate) fn while_dumpable(act: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    call!(SYS_prctl, libc::PR_SET_DUMPABLE, 1)?;
+    let result = act();
+    call!(SYS_prctl, libc::PR_SET_DUMPABLE, 0).and(result)
+}
+
+/// Forks a process that reaps orphans until its owner ends.
+fn fork_init(flags: c_int, owner: &OwnedFd) -> io::Result<pid_t> {
+    let init = fork(flags)?;
+    if init == 0 {
+        // SAFETY: no handler is installed.
+        unsafe { libc::signal(SIGCHLD, libc::SIG_IGN) };
+        let _ = call!(SYS_dup3, owner.as_raw_fd(), 0, 0);
+        withdraw(1);
+        await_end(0, i64::MAX);
+        exit(0);
+    }
+    Ok(init)
+}
+
+/// Blocks all signals, and closes the descriptors from this one on.
+fn withdraw(first: c_int) {
+    block_signals(u64::MAX);
+    let _ = call!(SYS_close_range, first, c_int::MAX, 0);
+}
+
+fn block_signals(mask: u64) {
+    let _ = call!(
+        SYS_rt_sigprocmask,
+        libc::SIG_SETMASK,
+        &raw const mask,
+        0,
+        size_of_val(&mask)
+    );
+}
+
+pub(crate) fn fork(flags: c_int) -> io::Result<pid_t> {
+    call!(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0)
+}
+
+/// Forks a child that has this id in its namespace.
+fn fork_as(id: pid_t) -> io::Result<pid_t> {
+    // SAFETY: all its fields are numbers.
+    let mut args: libc::clone_args = unsafe { std::mem::zeroed() };
+    (args.exit_signal, args.set_tid, args.set_tid_size) = (SIGCHLD as u64, &raw const id as u64, 1);
+    call!(SYS_clone3, &raw const args, size_of_val(&args))
+}
+
+fn descriptor_of(process: pid_t) -> io::Result<OwnedFd> {
+    // SAFETY: the descriptor is new.
+    call!(SYS_pidfd_open, process, 0).map(|fd| unsafe { OwnedFd::from_raw_fd(fd) })
+}
+
+fn await_end(process: c_int, timeout_s: i64) {
+    let mut entry = libc::pollfd {
+        fd: process,
+        events: libc::POLLIN,
+        revents: 0,
+    };
+    // The kernel counts this down, so that signals do not prolong the wait.
+    let mut left = libc::timespec {
+        tv_sec: timeout_s,
+        tv_nsec: 0,
+    };
+    uninterrupted(|| call!(SYS_ppoll, &raw mut entry, 1, &raw mut left, 0, 0));
+}
+
+/// The status of a child that has ended.
+pub(crate) fn wait(child: pid_t) -> c_int {
+    let mut status = -1;
+    uninterrupted(|| call!(SYS_wait4, child, &raw mut status, 0, 0));
+    status
+}
+
+fn uninterrupted(mut call: impl FnMut() -> io::Result<c_int>) {
+    while call().is_err_and(|error| error.kind() == io::ErrorKind::Interrupted) {}
+}
+
+pub(crate) fn exit(code: c_int) -> ! {
+    // SAFETY: it only ends the process.
+    unsafe { libc::_exit(code) }
+}
