@@ -51,7 +51,8 @@ impl View {
     pub fn of_system() -> Self {
         let mut view = Self::default();
         view.set(Access::Read, SYSTEM.split(' '));
-        view.set(Access::Hidden, ["/dev"]);
+        // Images of containers have their projects in `/usr/src`.
+        view.set(Access::Hidden, ["/dev", "/usr/src"]);
         view.set(Access::Device, DEVICES.map(|name| format!("/dev/{name}")));
         view.set(Access::Private, ["/tmp", "/dev/shm"]);
         let link = |(name, to)| {
@@ -83,7 +84,9 @@ impl View {
     /// Sets the access of paths, following their links. Those that do not exist are left out.
     pub fn set(&mut self, access: Access, paths: impl IntoIterator<Item = impl AsRef<Path>>) {
         for path in paths {
-            let path = std::path::absolute(path).ok().filter(|path| path.exists());
+            let path = std::path::absolute(path).ok();
+            // Every sandbox has a `/proc` of its own making.
+            let path = path.filter(|path| path.exists() && !path.starts_with("/proc"));
             let place = path.and_then(|path| match access {
                 Access::Hidden => path.canonicalize().ok(),
                 _ => self.resolve(&path, MAX_LINKS),

@@ -25,10 +25,10 @@ pub(crate) struct LimitFlags {
 }
 
 impl LimitFlags {
-    /// From now on programs start in the sandbox that was asked for, which hides `out`.
-    pub(super) fn confine(&self, out: Option<&std::path::Path>) -> Result<(), Failure> {
+    /// From now on programs start in the sandbox that was asked for, which hides these directories.
+    pub(super) fn confine(&self, hidden: &[std::path::PathBuf]) -> Result<(), Failure> {
         self.sandbox
-            .apply(out)
+            .apply(hidden)
             .map_err(|why| Failure::new(results::Exit::Config, why))
     }
 

@@ -119,7 +119,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Sets up the sandbox, if the command runs programs.
-fn confine(command: &Command) -> Result<(), Failure> {
+fn confine(command: &Command, output: &output::Output) -> Result<(), Failure> {
     let (limits, out) = match command {
         Command::Test(args) => (&args.program.limits, &args.program.out),
         Command::Grade(args) => (&args.program.limits, &args.program.out),
@@ -130,12 +130,19 @@ fn confine(command: &Command) -> Result<(), Failure> {
         Command::Campaign(args) => (&args.limits, &args.out),
         _ => return Ok(()),
     };
-    limits.confine(out.as_deref())
+    limits.confine(out.as_slice())?;
+    // Their tables are about many runs, perhaps of several machines.
+    if matches!(command, Command::Campaign(_))
+        || matches!(command, Command::Grade(args) if args.all.is_some())
+    {
+        output.say(&format!("sandbox: {}", crate::confine::confinement(false)));
+    }
+    Ok(())
 }
 
 fn run(cli: &Cli) -> Result<Exit, Failure> {
     let output = output::Output::of(cli);
-    confine(&cli.command)?;
+    confine(&cli.command, &output)?;
     match &cli.command {
         Command::Test(args) => test::run(args, &output),
         Command::Grade(args) => grade::run(args, &output),

@@ -68,7 +68,11 @@ pub(super) fn run(command: i32, dir: &Path, output: &Output) -> Result<Exit, Fai
     let _hold = join_pool(command, dir)?;
     let job: Job = serde_json::from_reader(std::io::stdin().lock())?;
     let (runtime, mut shrinks) = (super::runtime()?, None);
-    job.limits.confine(Some(dir))?;
+    let mut hidden = vec![dir.to_owned()];
+    if let Task::Grade(task) = &job.task {
+        hidden.extend(task.submission.parent().map(Path::to_owned));
+    }
+    job.limits.confine(&hidden)?;
     let mut interrupts = runtime.block_on(async { Interrupts::listen(job.limits.budget()) })?;
     let result = match &job.task {
         Task::Grade(task) => {

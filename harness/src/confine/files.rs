@@ -53,13 +53,12 @@ pub(crate) const HANDED_IN: &str = "handed-in";
 pub(super) fn view(program: &Program, nodes_dir: &Path, settings: &Settings) -> View {
     let mut view = COMMON.clone();
     let here = env::current_dir().unwrap_or_default();
-    view.set(
-        Access::Hidden,
-        nodes_dir
-            .parent()
-            .into_iter()
-            .chain(settings.out.as_deref()),
-    );
+    let hidden = settings
+        .hidden
+        .iter()
+        .map(PathBuf::as_path)
+        .chain(nodes_dir.parent());
+    view.set(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
     add_program(&mut view, program);
     match program.go_cache {
         GoCache::Own => {}

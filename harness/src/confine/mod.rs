@@ -55,8 +55,8 @@ enum Mode {
 
 struct Settings {
     flags: SandboxFlags,
-    /// Where the results of the command go.
-    out: Option<PathBuf>,
+    /// The results of the command, and the submissions of a class.
+    hidden: Vec<PathBuf>,
 }
 
 static SETTINGS: OnceLock<Settings> = OnceLock::new();
@@ -71,14 +71,14 @@ fn passed() -> &'static [String] {
 }
 
 impl SandboxFlags {
-    /// Makes them those of this process, whose results go to `out`. Until then there is no sandbox.
+    /// Makes them those of this process, with directories to hide. Until then there is no sandbox.
     ///
     /// # Errors
     /// When a full sandbox is demanded, and this machine has none.
-    pub(crate) fn apply(&self, out: Option<&Path>) -> Result<(), String> {
+    pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), String> {
         SETTINGS.get_or_init(|| Settings {
             flags: self.clone(),
-            out: out.map(Path::to_owned),
+            hidden: hidden.to_vec(),
         });
         let Some(open) = layers().map(Layers::open) else {
             return Ok(());

@@ -24,6 +24,7 @@ pub fn grade_page(grade: &GradeDocument, links: &Links) -> String {
         grade.suite.clone(),
         grade.title.clone(),
         grade.bin.join(" "),
+        format!("sandbox: {}", grade.confinement),
     ];
     let rows = grade.items.iter().map(|item| {
         html! {

@@ -23,7 +23,10 @@ pub fn store_page(groups: &[(String, Option<[usize; 2]>)], runs: &[Listed], coun
     });
     let rows = runs.iter().rev().map(|run| {
         html! {
-            th scope="row" { a href=(links.to(&run.path)) { (run.workload) ", seed " (run.seed) } }
+            th scope="row" {
+                @if run.seed.is_empty() { "unfinished" }
+                @else { a href=(links.to(&run.path)) { (run.workload) ", seed " (run.seed) } }
+            }
             td { (shorten(&run.program, 60)) }
             td { span class={ "badge " (run.verdict) } { (run.verdict) } }
             td.wide.soft { (beginning(&run.summary, 140)) }
