@@ -189,6 +189,10 @@ unsafe fn be_born(
         libc::syscall(libc::SYS_close_range, 3, 999, 0);
         libc::syscall(libc::SYS_close_range, 1001, u32::MAX, 0);
         clean_signals();
+        // Without its tracer it would stay stopped for ever. If that is gone already, this report
+        // ends it by SIGPIPE; a later one replaces it.
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+        say(4, 0);
         libc::setsid();
         libc::umask(0o022);
         limit_stack();
