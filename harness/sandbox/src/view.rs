@@ -8,7 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 /// What programs and their runtimes read.
 const SYSTEM: &str = "/bin /etc /gnu/store /lib /lib32 /lib64 /nix/store /opt /sbin /snap /usr \
-                      /sys/devices/system /sys/fs/cgroup /sys/kernel/mm";
+                      /sys/devices/system /sys/fs/cgroup /sys/kernel/mm /var/lib/gems";
 const DEVICES: [&str; 5] = ["full", "null", "random", "urandom", "zero"];
 const STREAMS: [(&str, &str); 4] = [
     ("fd", "fd"),

@@ -118,6 +118,11 @@ pub(crate) fn environment(program: &Program, home: &Path) -> Variables {
     if program.go_cache != GoCache::Own {
         all.extend(go_caches().map(|(name, dir)| (name.to_owned(), dir.into())));
     }
+    if super::layers().is_some_and(|layers| !layers.namespaces && layers.landlock > 0) {
+        // There is no `/tmp`, and Java ignores `TMPDIR`. Options of the user come later, and win.
+        let options = all.entry("JAVA_TOOL_OPTIONS".to_owned()).or_default();
+        *options = ["-Djava.io.tmpdir=.".as_ref(), &**options].join(" ".as_ref());
+    }
     if program.go_cache == GoCache::Reads {
         // Go would write an index of sources as soon as they are two seconds old.
         all.insert("GODEBUG".to_owned(), "goindex=0".into());

@@ -48,6 +48,8 @@ pub(crate) fn stand_in(
     let parts: Vec<&str> = text.split('/').filter(|part| !part.is_empty()).collect();
     let content = match &parts[..] {
         ["proc", "sys", "kernel", "random", "uuid"] => return StandIn::Uuid,
+        // Java writes it, which a sandbox refuses.
+        ["proc", "self", "coredump_filter"] => return StandIn::Path(b"/dev/null".to_vec()),
         ["proc", "sys", rest @ ..] => contents::of_kernel(rest),
         ["proc", "pressure", _] => Some(contents::PRESSURE.to_owned()),
         ["proc", rest @ ..] => match contents::of_machine(rest, shown) {

@@ -199,6 +199,8 @@ pub(super) fn of_process(name: &str, id: i32, shown: &Shown) -> Option<String> {
         "stat" => one_line(id, shown),
         "status" => status(id, shown),
         "statm" => format!("{size} {resident} 500 100 0 {resident} 0\n"),
+        // Java reads it, and the time that takes must not depend on the machine or a sandbox.
+        "mountinfo" => "1 1 0:1 / / rw - rootfs rootfs rw\n".to_owned(),
         "schedstat" => "0 0 1\n".to_owned(),
         "sched" => format!(
             "node ({id}, #threads: 1)\n{}\n\
