@@ -169,3 +169,22 @@ fn the_commands_for_gitlab_shard_and_merge() {
         job campaign 1; job campaign 2; job merge; cat junit.xml";
     desk.assert_prints(script, "invalid: 2 of 4 runs failed. ... failures=\"1\"");
 }
+
+#[test]
+fn a_shard_from_elsewhere_reaches_nothing_outside_itself() {
+    let Some(desk) = Desk::new() else { return };
+    desk.write("c.toml", &counters("seeds = 1"));
+    desk.write("mine/secret", "");
+    desk.json("campaign c.toml --out c");
+    let linked = "for run in $(dirname c/runs/*/nodes); do
+            rm -r $run/nodes; ln -s $PWD/mine $run/nodes
+        done
+        splitbrain report $run --bundle b; splitbrain report b; splitbrain merge c --out m
+        ls m/runs/*/plan.json runs/received/*/plan.json && ! find m runs | grep secret";
+    desk.assert_prints(linked, "");
+    let renamed = r#"sed -i 's|"id":"[^"]*|"id":"../../mine|' c/results.jsonl
+        mkdir -p n/runs; splitbrain merge c --out n; test -f mine/secret"#;
+    desk.assert_prints(renamed, "");
+    let piped = "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain merge c";
+    desk.assert_prints(piped, "no ordinary file");
+}

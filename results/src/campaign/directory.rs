@@ -3,12 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{ErrorKind, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
 use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
-use crate::run_dir::{RunDirError, read_json, write_atomically, write_json};
+use crate::run_dir::{RunDirError, open_regular, read_json, write_atomically, write_json};
+
+/// Maximum size of the records: about ten million runs.
+const MAX_BYTES: u64 = 4 << 30;
 
 /// The plan.
 pub const MANIFEST: &str = "manifest.json";
@@ -48,10 +51,13 @@ impl CampaignDir<'_> {
             runs: BTreeMap::new(),
         };
         let path = self.0.join(RECORDS);
-        let bytes = match fs::read(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-            read => read.map_err(RunDirError::read(&path))?,
-        };
+        let mut bytes = Vec::new();
+        match open_regular(&path, MAX_BYTES).and_then(|mut file| file.read_to_end(&mut bytes)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                return Err(RunDirError::read(&path)(error));
+            }
+            _ => {}
+        }
         let text = String::from_utf8_lossy(&bytes);
         text.lines()
             .filter_map(|line| serde_json::from_str(line).ok())

@@ -38,7 +38,10 @@ pub fn is_bundle(file: &Path) -> bool {
 pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
     let mut archive = tar::Builder::new(zstd::Encoder::new(File::create(file)?, 0)?);
     archive.mode(tar::HeaderMode::Deterministic);
-    for dir in ["", NODES] {
+    for dir in ["", NODES]
+        .into_iter()
+        .filter(|dir| !run.join(dir).is_symlink())
+    {
         for entry in fs::read_dir(run.join(dir)).into_iter().flatten() {
             let entry = entry?;
             let name = Path::new(dir).join(entry.file_name());

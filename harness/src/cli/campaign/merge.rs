@@ -94,7 +94,8 @@ fn another_plan(dir: &Path, than: &str) -> Failure {
 fn link(from: &Path, to: &Path) -> std::io::Result<()> {
     remove_tree(to)?;
     for below in ["", NODES] {
-        let Ok(entries) = from.join(below).read_dir() else {
+        let dir = from.join(below);
+        let (Ok(entries), false) = (dir.read_dir(), from.is_symlink() || dir.is_symlink()) else {
             break;
         };
         fs::create_dir_all(to.join(below))?;
