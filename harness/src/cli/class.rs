@@ -29,7 +29,7 @@ pub(super) fn run(
     subject: &Subject,
     output: &Output,
 ) -> Result<Exit, Failure> {
-    // Mistakes of the teacher are told once, and not in every row.
+    // Validates the suite first, so that its errors are not repeated in every row.
     Subject {
         program: Some(Program::new("", &[])),
         dir: Some(".".into()),

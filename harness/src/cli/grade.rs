@@ -116,7 +116,7 @@ impl GradeWatcher for Watcher<'_> {
                 GradeDocument::new(&so_far.suite, &so_far.title, &[], items.cloned().collect());
             let event =
                 json!({"name": result.id, "points": result.points, "verdict": result.verdict});
-            // A file that cannot be written is told at the end, when it is written again.
+            // A write error is reported by the final write of the same file.
             let _ = reports
                 .write_early(so_far)
                 .and(reports.event("item", &event));

@@ -79,7 +79,7 @@ pub(crate) struct RunFilters {
     #[arg(long, value_name = "TIME", value_parser = ago)]
     since: Option<i64>,
 
-    /// Show the newest so many.
+    /// Maximum number of runs to show; the newest are chosen.
     #[arg(long, value_name = "N", default_value_t = 50)]
     limit: u32,
 
@@ -153,11 +153,11 @@ pub(crate) struct PruneArgs {
     #[arg(long, value_name = "TIME", value_parser = ago, group = "retention")]
     older_than: Option<i64>,
 
-    /// Keep the newest so many; a grading or a campaign counts as one.
+    /// Number of newest results to keep; a grading or a campaign counts as one.
     #[arg(long, value_name = "N", group = "retention")]
     keep: Option<usize>,
 
-    /// Keep the newest that fit into so many megabytes.
+    /// Maximum size of the store in megabytes; the newest results are kept.
     #[arg(long, value_name = "MB", group = "retention")]
     max_size: Option<u32>,
 

@@ -25,7 +25,7 @@ use crate::run::{self, Clock, Place, RunRequest, grade_command, test_command};
 use crate::stop::Stops;
 use crate::supervisor::Program;
 
-/// What a worker is told.
+/// The input of a worker process.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Job {
     /// Where its results go.

@@ -253,7 +253,7 @@ fn long_values_make_no_long_pages() {
     let told = "Process 0 read \"aaaaaaaaaaaaaaaaaaaaaaa...aaaaaaa\" (30002 characters)";
     assert!(unwrapped(&report).contains(told), "{report}");
     let length = std::fs::metadata(&page).expect("it was written").len();
-    // Its script has 45,000 bytes; not one value is there in full.
+    // The page has about 52,000 bytes; one value in full would add 30,000.
     assert!(length < 70_000, "{length}");
 }
 

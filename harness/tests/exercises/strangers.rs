@@ -1,4 +1,4 @@
-//! Programs of strangers: what they cannot do, what is told, and that right ones notice nothing.
+//! Untrusted programs: the sandbox, the check for side channels, and the seals of runs.
 
 use serde_json::Value;
 

@@ -72,7 +72,7 @@ impl Ids {
         (self.inner.get(&real)?.0 == node).then_some(real)
     }
 
-    /// The id that a node sees for one that the kernel has told it.
+    /// The virtual id for an id in the pid namespace of a node.
     pub(crate) fn told_to(&self, node: usize, inner: i32) -> Option<i32> {
         let (real, _) = self.inner.iter().find(|(_, own)| **own == (node, inner))?;
         self.to_virtual(*real)
