@@ -26,6 +26,7 @@ mod outbox;
 pub mod quorum;
 mod reference;
 pub mod starters;
+mod state_machine;
 mod stdio;
 mod storage;
 mod zoo;

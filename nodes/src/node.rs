@@ -1,5 +1,7 @@
 //! The trait that every node implements, and the errors of its handlers.
 
+use serde_json::Value;
+
 use crate::{Context, Message};
 
 /// A node as a state machine.
@@ -71,6 +73,12 @@ impl Failure {
     #[must_use]
     pub fn no_such_key() -> Self {
         Self::new(20, "Key not found".to_owned())
+    }
+
+    /// Code 22: a compare-and-set found another value.
+    #[must_use]
+    pub fn precondition_failed(held: &Value, from: &Value) -> Self {
+        Self::new(22, format!("current value {held} is not {from}"))
     }
 
     fn new(code: i64, text: String) -> Self {

@@ -4,13 +4,14 @@ mod anti_entropy;
 mod broadcast;
 mod echo;
 mod g_counter;
-mod lin_kv;
 mod lww_kv;
+mod primary;
 mod siblings;
 mod timestamp;
 mod unique_ids;
 mod vector_kv;
 
+use crate::state_machine::Kv;
 use crate::zoo::{BUGS, Flaw, Flaws};
 use crate::{Instance, Node, Setup};
 
@@ -59,7 +60,7 @@ pub const NODES: &[NodeDef] = &[
     NodeDef {
         name: "lin-kv",
         title: "A linearizable key-value store with one primary",
-        new: |flaws| Box::new(lin_kv::LinKv::new(flaws)),
+        new: |flaws| Box::new(primary::Primary::new(flaws, Kv::new(flaws))),
     },
     NodeDef {
         name: "lww-kv",
