@@ -5,9 +5,8 @@
 
 use std::io;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
-use vtime::{Event as WorldEvent, Progress, What, World};
+use vtime::{Event as WorldEvent, Progress, Stretch, What, World};
 use workloads::{Event, Workload};
 
 use super::Stop;
@@ -17,9 +16,6 @@ use crate::core::{Core, HostLimits, Input, Judged, LINES_PER_VIRTUAL_SECOND};
 use crate::plan::Plan;
 use crate::stop::Budget;
 use crate::supervisor::{End, ExitStatus, Piece, Program};
-
-/// A request to stop is looked for this often.
-const LOOK_AROUND: Duration = Duration::from_millis(50);
 
 /// Runs a plan with this program in this world. Every event goes to the sink as it happens; a
 /// request to stop ends the run early. Returns when no process is left.
@@ -50,23 +46,23 @@ pub(crate) async fn run(
 }
 
 impl Driver<'_, Nodes> {
-    #[expect(clippy::disallowed_methods, reason = "how often to look for Ctrl-C")]
     async fn run(&mut self, stop: &mut Stop<'_>) {
-        let mut looked = Instant::now();
-        let mut events = Vec::new();
         while !self.is_done {
-            if looked.elapsed() >= LOOK_AROUND {
-                looked = Instant::now();
+            self.run_a_stretch();
+            if !self.is_done {
                 self.look_for_loops(stop.stops.budget);
-                if !self.is_done
-                    && let Some(reason) = self.reason_to_stop(stop).await
-                {
-                    self.step(Input::Interrupt(reason));
-                }
-                if self.is_done {
-                    return;
-                }
             }
+            if !self.is_done
+                && let Some(reason) = self.reason_to_stop(stop).await
+            {
+                self.step(Input::Interrupt(reason));
+            }
+        }
+    }
+
+    fn run_a_stretch(&mut self) {
+        let (stretch, mut events) = (Stretch::begin(), Vec::new());
+        while !self.is_done && !stretch.is_over() {
             self.tell_of_starts();
             self.hosts.hear_all();
             let progress = self.hosts.world.run(&mut events);

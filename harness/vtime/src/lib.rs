@@ -25,10 +25,12 @@ mod model;
 mod probe;
 mod raw;
 mod standins;
+mod stretch;
 mod world;
 
 pub use abilities::Abilities;
 pub use command::{Command, Error, Event, Exit, Progress, Schedule, Settings, Skew, TimeNs, What};
 pub use model::level::{Ledger, Level, Remark};
 pub use probe::probe;
+pub use stretch::Stretch;
 pub use world::{Figures, World};

@@ -124,7 +124,7 @@ fn poll(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32>
         .memory
         .block(call.args[0], count * POLLFD_BYTES)
         .ok_or(libc::EFAULT)?;
-    let mut ready = 0;
+    let (mut ready, mut is_changed) = (0, false);
     for entry in entries.chunks_exact_mut(POLLFD_BYTES) {
         let fd = i32::from_le_bytes([entry[0], entry[1], entry[2], entry[3]]);
         let wanted = i16::from_le_bytes([entry[4], entry[5]]);
@@ -136,10 +136,11 @@ fn poll(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32>
             watched.push(look.watch(wanted));
             found
         };
+        is_changed |= entry[6..] != found.to_le_bytes();
         entry[6..].copy_from_slice(&found.to_le_bytes());
         ready += i64::from(found != 0);
     }
-    if ready > 0 || !call.again {
+    if is_changed && (ready > 0 || !call.again) {
         call.memory.write(call.args[0], &entries);
     }
     Ok(ready)

@@ -2,6 +2,7 @@
 //! nothing.
 
 pub(crate) mod descriptors;
+pub(crate) mod faults;
 pub(crate) mod launch;
 pub(crate) mod trace;
 pub(crate) mod watch;

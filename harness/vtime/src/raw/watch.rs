@@ -82,6 +82,17 @@ impl Drop for Ticker {
 
 extern "C" fn nothing(_signal: libc::c_int) {}
 
+/// The machine's monotonic clock as of the kernel's last tick, which is read without `rdtsc`.
+pub(crate) fn coarse_time_ms() -> u64 {
+    let mut time = libc::timespec {
+        tv_sec: 0,
+        tv_nsec: 0,
+    };
+    // SAFETY: a valid structure.
+    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC_COARSE, &raw mut time) };
+    (time.tv_sec * 1_000 + time.tv_nsec / 1_000_000).cast_unsigned()
+}
+
 /// What a thread is doing, as /proc tells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Doing {

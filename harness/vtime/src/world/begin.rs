@@ -15,11 +15,9 @@ use crate::model::looks::Looks;
 use crate::model::runtimes;
 use crate::model::signals::Actions;
 use crate::raw::descriptors::{handle, pipe, without_waiting};
+use crate::raw::faults::{self, SET_CPUID};
 use crate::raw::launch::{Failed, Launch, Step, launch};
 use crate::raw::trace::{self, Registers, Stop, Tid, Waited};
-
-/// `arch_prctl`: make `cpuid` fault.
-const SET_CPUID: u64 = 0x1012;
 
 /// An auxiliary entry that is to be ignored.
 const IGNORE: u64 = 1;
@@ -37,6 +35,7 @@ impl World {
         let (err_read, err_write) = pipe().map_err(no_pipe)?;
         let directory = CString::new(command.directory.as_os_str().as_bytes())
             .map_err(|error| cannot("its directory's name", &error.into()))?;
+        faults::allow();
         let launched = launch(&Launch {
             program: &command.program,
             args: &command.args,

@@ -1,10 +1,15 @@
 //! Instructions that fault here, because what they show differs from machine to machine.
 
+use std::arch::x86_64::{__cpuid_count, CpuidResult};
+
 use super::World;
 use super::table::ThreadId;
 use crate::memory::Memory;
 use crate::model::cpuid;
-use crate::raw::trace;
+use crate::raw::{faults, trace};
+
+/// Number of answers that are cached. Most leaves ignore the subleaf, so programs leave it unset.
+const MAX_CPUID_ANSWERS: usize = 4096;
 
 impl World {
     /// Answers `rdtsc`, `rdtscp` and `cpuid`, which fault here.
@@ -30,8 +35,7 @@ impl World {
                 registers.skip_instruction(if processor { 3 } else { 2 });
             }
             [0x0f, 0xa2, ..] => {
-                let real = std::arch::x86_64::__cpuid_count(a as u32, c as u32);
-                let shown = cpuid::answer(a as u32, c as u32, real);
+                let shown = self.shown_by_cpuid(a as u32, c as u32);
                 registers.set_general([shown.eax, shown.ebx, shown.ecx, shown.edx].map(u64::from));
                 registers.skip_instruction(2);
             }
@@ -42,5 +46,15 @@ impl World {
         }
         trace::set_registers(tid, &registers);
         true
+    }
+
+    fn shown_by_cpuid(&mut self, leaf: u32, subleaf: u32) -> CpuidResult {
+        if self.cpuid.len() > MAX_CPUID_ANSWERS {
+            self.cpuid.clear();
+        }
+        *self.cpuid.entry((leaf, subleaf)).or_insert_with(|| {
+            faults::allow();
+            cpuid::answer(leaf, subleaf, __cpuid_count(leaf, subleaf))
+        })
     }
 }

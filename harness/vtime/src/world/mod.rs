@@ -30,6 +30,7 @@ mod trouble;
 mod turns;
 mod waits;
 
+use std::arch::x86_64::CpuidResult;
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
@@ -73,6 +74,8 @@ pub struct World {
     pub(crate) ledger: Ledger,
     pub(crate) standins: StandIns,
     images: images::Images,
+    /// What `cpuid` shows, by leaf and subleaf; asking the processor is slow.
+    cpuid: BTreeMap<(u32, u32), CpuidResult>,
     pub(crate) abilities: Abilities,
     figures: Figures,
     next_id: u32,
@@ -127,6 +130,7 @@ impl World {
             ledger: Ledger::default(),
             standins: StandIns::default(),
             images: images::Images::default(),
+            cpuid: BTreeMap::new(),
             abilities: Abilities::default(),
             figures: Figures::default(),
             next_id: 0,

@@ -7,6 +7,7 @@ use crate::calls::{self, Answer};
 use crate::command::TimeNs;
 use crate::memory::Memory;
 use crate::model::schedule::FAIR_CALLS;
+use crate::raw::faults;
 use crate::raw::trace::{self, Stop, Waited};
 
 /// What a call costs in a turn without any wait: who only makes calls must see time pass.
@@ -31,6 +32,7 @@ impl World {
     pub(super) fn watch(&mut self, id: ThreadId) {
         let mut watched = std::mem::take(&mut self.watched);
         while self.is_running(id) {
+            faults::renew();
             match trace::wait(self.thread(id).tid) {
                 Waited::Stop(stop) => {
                     self.stopped(id, stop);

@@ -3,7 +3,7 @@
 use std::os::fd::AsRawFd;
 
 use super::World;
-use super::table::{Node, Resume, State, Thread, ThreadId, TimerKey, Wait};
+use super::table::{Node, Process, Resume, State, ThreadId, TimerKey, Wait};
 use crate::calls::{self, ready::End};
 use crate::command::TimeNs;
 use crate::model::timers::Timer;
@@ -152,20 +152,17 @@ impl World {
                 asked.push((file.as_ref().map_or(-1, AsRawFd::as_raw_fd), libc::POLLIN));
             }
         }
-        let may_end = |t: &Thread| {
-            let node = &self.nodes[self.processes[&t.process].node];
-            let waits = matches!(
-                t.state,
-                State::Parked(Wait::Io | Wait::Room | Wait::Child | Wait::Attempt)
-            );
-            waits && node.stirred && !node.paused
+        let is_stirred = |p: &&Process| self.nodes[p.node].stirred && !self.nodes[p.node].paused;
+        let may_end = |id: &ThreadId| {
+            matches!(
+                self.waits_for(*id),
+                Some(Wait::Io | Wait::Room | Wait::Child | Wait::Attempt)
+            )
         };
-        let waiting: Vec<ThreadId> = self
-            .threads
-            .iter()
-            .filter(|(_, t)| may_end(t))
-            .map(|(id, _)| *id)
-            .collect();
+        let stirred = self.processes.values().filter(is_stirred);
+        let threads = stirred.flat_map(|process| &process.threads).copied();
+        let mut waiting: Vec<ThreadId> = threads.filter(may_end).collect();
+        waiting.sort_unstable();
         for id in &waiting {
             let watched = &self.threads[id].watched;
             asked.extend(watched.iter().map(|w| (w.descriptor.as_raw_fd(), w.events)));
