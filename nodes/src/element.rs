@@ -1,5 +1,6 @@
 //! An element of a set: any JSON value, with a total order.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use protocol::number;
@@ -9,8 +10,28 @@ use serde_json::Value;
 /// A JSON value with a total order: first numbers, by value, then all others, by their text.
 /// Elements are equal if their texts are.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(transparent)]
-pub(crate) struct Element(pub(crate) Value);
+#[serde(untagged, from = "Value")]
+pub(crate) enum Element {
+    /// The usual one, which is compared and copied without its text.
+    Whole(u64),
+    Other(Box<Value>),
+}
+
+impl From<Value> for Element {
+    fn from(value: Value) -> Self {
+        let whole = value.as_u64().map(Self::Whole);
+        whole.unwrap_or_else(|| Self::Other(Box::new(value)))
+    }
+}
+
+impl Element {
+    pub(crate) fn value(&self) -> Cow<'_, Value> {
+        match self {
+            Self::Whole(number) => Cow::Owned((*number).into()),
+            Self::Other(value) => Cow::Borrowed(value),
+        }
+    }
+}
 
 /// Compares values by their texts, which gives the same order on all nodes.
 pub(crate) fn by_text(a: &Value, b: &Value) -> Ordering {
@@ -19,7 +40,10 @@ pub(crate) fn by_text(a: &Value, b: &Value) -> Ordering {
 
 impl Ord for Element {
     fn cmp(&self, other: &Self) -> Ordering {
-        match (&self.0, &other.0) {
+        if let (Self::Whole(a), Self::Whole(b)) = (self, other) {
+            return a.cmp(b);
+        }
+        match (&*self.value(), &*other.value()) {
             (Value::Number(a), Value::Number(b)) => {
                 number::compare(a, b).then_with(|| a.as_str().cmp(b.as_str()))
             }

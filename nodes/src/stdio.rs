@@ -3,9 +3,8 @@
 #![expect(clippy::disallowed_methods, reason = "a process has a clock")]
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, Write};
 use std::path::Path;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TryRecvError, sync_channel};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::storage;
@@ -13,10 +12,8 @@ use crate::{Instance, Outputs, Setup, UnknownNode, build};
 
 /// The storage of the node, in the working directory.
 const STORAGE: &str = "node-storage.jsonl";
-/// Number of bytes read at once, and limit of the output buffer.
-const CHUNK_BYTES: usize = 64 * 1024;
-/// Maximum number of chunks in the queue. If it is full, the pipe fills and blocks the sender.
-const CHUNKS: usize = 16;
+/// Limit of the output buffer.
+const OUTPUT_BYTES: usize = 64 * 1024;
 
 /// Why a node process ended before its stdin did.
 #[derive(Debug, thiserror::Error)]
@@ -30,11 +27,16 @@ pub enum StdioError {
 }
 
 /// Runs a node on stdin, stdout and stderr until stdin ends, with its storage in the working
-/// directory.
+/// directory. It has one thread: `await_input` waits until stdin can be read, at most for the time
+/// given, and returns whether it can.
 ///
 /// # Errors
 /// When there is no such node, or its storage or pipes fail.
-pub fn run_stdio(name: &str, bug: Option<&str>) -> Result<(), StdioError> {
+pub fn run_stdio(
+    name: &str,
+    bug: Option<&str>,
+    await_input: impl Fn(Duration) -> io::Result<bool>,
+) -> Result<(), StdioError> {
     let (storage, file) = storage::open(Path::new(STORAGE))?;
     let setup = Setup {
         seed: entropy(),
@@ -47,16 +49,11 @@ pub fn run_stdio(name: &str, bug: Option<&str>) -> Result<(), StdioError> {
         buffered: Outputs::default(),
         file,
     };
-    let (sender, receiver) = sync_channel(CHUNKS);
-    let reader = std::thread::spawn(move || read_lines(io::stdin().lock(), &sender));
-    match process.run(&receiver) {
+    match process.run(&mut io::stdin().lock(), await_input) {
         // The reader of stdout is gone: the run is over.
-        Err(e) if e.kind() == io::ErrorKind::BrokenPipe => return Ok(()),
-        result => result?,
+        Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        result => Ok(result?),
     }
-    // The channel is closed, so the reader has ended.
-    reader.join().unwrap_or(Ok(()))?;
-    Ok(())
 }
 
 struct Process {
@@ -68,18 +65,22 @@ struct Process {
 
 impl Process {
     /// The event loop: waits for input or a timer, handles it, and writes the outputs.
-    fn run(&mut self, receiver: &Receiver<Vec<u8>>) -> io::Result<()> {
-        loop {
-            let chunk = match self.wait() {
-                None => receiver.recv().map_err(|_| RecvTimeoutError::Disconnected),
-                Some(wait) => receiver.recv_timeout(wait),
-            };
-            match chunk {
-                Ok(chunk) => self.handle_all(chunk, receiver)?,
-                Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+    fn run(
+        &mut self,
+        input: &mut impl BufRead,
+        await_input: impl Fn(Duration) -> io::Result<bool>,
+    ) -> io::Result<()> {
+        let (mut rest, mut is_open) = (Vec::new(), true);
+        while is_open {
+            let mut lines = Vec::new();
+            if self.wait().map_or(Ok(true), &await_input)? {
+                (lines, is_open) = read_lines(input, &mut rest)?;
             }
             let now_ns = self.now_ns();
+            for line in lines.split(|b| *b == b'\n').filter(|l| !l.is_empty()) {
+                let outputs = self.instance.on_line(now_ns, line);
+                self.collect(outputs)?;
+            }
             if self
                 .instance
                 .next_deadline_ns()
@@ -90,28 +91,14 @@ impl Process {
             }
             self.write()?;
         }
-    }
-
-    /// Handles a chunk and all others in the queue.
-    fn handle_all(&mut self, mut chunk: Vec<u8>, receiver: &Receiver<Vec<u8>>) -> io::Result<()> {
-        loop {
-            let now_ns = self.now_ns();
-            for line in chunk.split(|b| *b == b'\n').filter(|l| !l.is_empty()) {
-                let outputs = self.instance.on_line(now_ns, line);
-                self.collect(outputs)?;
-            }
-            chunk = match receiver.try_recv() {
-                Ok(chunk) => chunk,
-                Err(TryRecvError::Empty | TryRecvError::Disconnected) => return Ok(()),
-            };
-        }
+        Ok(())
     }
 
     fn collect(&mut self, outputs: Outputs) -> io::Result<()> {
         self.buffered.stored.extend(outputs.stored);
         self.buffered.stdout.extend(outputs.stdout);
         self.buffered.stderr.extend(outputs.stderr);
-        if self.buffered.stdout.len() > CHUNK_BYTES {
+        if self.buffered.stdout.len() > OUTPUT_BYTES {
             self.write()?;
         }
         Ok(())
@@ -170,33 +157,24 @@ fn entropy() -> u64 {
     wall_ns() ^ (u64::from(std::process::id()) << 40)
 }
 
-/// Reads stdin in chunks of whole lines; the last line may lack its newline.
-fn read_lines(mut input: impl Read, sender: &SyncSender<Vec<u8>>) -> io::Result<()> {
-    let mut buffer = Vec::with_capacity(CHUNK_BYTES);
-    let mut seen = 0;
-    loop {
-        buffer.resize(seen + CHUNK_BYTES, 0);
-        let count = match input.read(&mut buffer[seen..]) {
-            Err(e) if e.kind() == io::ErrorKind::Interrupted => 0,
-            Err(e) => return Err(e),
-            Ok(0) => {
-                buffer.truncate(seen);
-                let _ = sender.send(buffer);
-                return Ok(());
-            }
-            Ok(count) => count,
-        };
-        let end = seen + count;
-        let newline = buffer[seen..end].iter().rposition(|b| *b == b'\n');
-        buffer.truncate(end);
-        if let Some(at) = newline {
-            let rest = buffer.split_off(seen + at + 1);
-            if sender.send(std::mem::replace(&mut buffer, rest)).is_err() {
-                return Ok(());
-            }
+/// Reads once, and empties the input's buffer. Returns the lines that are complete, and whether
+/// more may come; `rest` keeps the beginning of the next. The last line may lack its newline.
+fn read_lines(input: &mut impl BufRead, rest: &mut Vec<u8>) -> io::Result<(Vec<u8>, bool)> {
+    let chunk = match input.fill_buf() {
+        Err(e) if e.kind() == io::ErrorKind::Interrupted => return Ok((Vec::new(), true)),
+        Ok([]) => return Ok((std::mem::take(rest), false)),
+        chunk => chunk?,
+    };
+    let (count, mut lines) = (chunk.len(), Vec::new());
+    match chunk.iter().rposition(|b| *b == b'\n') {
+        Some(at) => {
+            lines = std::mem::replace(rest, chunk[at + 1..].to_vec());
+            lines.extend_from_slice(&chunk[..=at]);
         }
-        seen = buffer.len();
+        None => rest.extend_from_slice(chunk),
     }
+    input.consume(count);
+    Ok((lines, true))
 }
 
 #[cfg(test)]
@@ -205,25 +183,14 @@ mod tests {
 
     #[test]
     fn chunks_end_with_whole_lines() {
-        struct Bits(Vec<&'static [u8]>);
-        impl Read for Bits {
-            fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-                if self.0.is_empty() {
-                    return Ok(0);
-                }
-                let bit = self.0.remove(0);
-                buffer[..bit.len()].copy_from_slice(bit);
-                Ok(bit.len())
-            }
-        }
-        let (sender, receiver) = sync_channel(CHUNKS);
-        let bits = Bits(vec![b"a\nb", b"b", b"b\nc\n", b"d"]);
-        read_lines(bits, &sender).expect("reads from memory");
-        drop(sender);
-        let chunks: Vec<_> = receiver.iter().collect();
-        assert_eq!(
-            chunks,
-            [b"a\n".to_vec(), b"bbb\nc\n".to_vec(), b"d".to_vec()]
-        );
+        let mut input = io::BufReader::with_capacity(3, &b"a\nbbbbb\nc\n\nd"[..]);
+        let mut rest = Vec::new();
+        let chunks = [(); 5].map(|()| {
+            let (lines, is_open) = read_lines(&mut input, &mut rest).expect("from memory");
+            (String::from_utf8(lines).expect("UTF-8"), is_open)
+        });
+        let texts = chunks.each_ref().map(|(text, _)| text.as_str());
+        assert_eq!(texts, ["a\n", "", "bbbbb\n", "c\n\n", "d"]);
+        assert_eq!(chunks.map(|chunk| chunk.1), [true, true, true, true, false]);
     }
 }

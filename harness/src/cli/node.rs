@@ -1,9 +1,13 @@
 //! `splitbrain node`: be a reference node.
 
 use std::io::{self, Write};
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::time::Duration;
 
+use nix::errno::Errno;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nodes::StdioError;
 use nodes::quorum::{HttpError, QUORUM_BUGS, QUORUM_CLIENT, QUORUM_KV, run_client, run_replica};
 use results::Exit;
@@ -77,10 +81,21 @@ fn in_python(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, Failu
 }
 
 fn on_stdio(name: &str, bug: Option<&str>) -> Result<Exit, Failure> {
-    match nodes::run_stdio(name, bug) {
+    match nodes::run_stdio(name, bug, await_stdin) {
         Ok(()) => Ok(Exit::Valid),
         Err(StdioError::Unknown(_)) => Err(Failure::usage(unknown_node(name, bug))),
         Err(error) => Err(Failure::new(Exit::Io, error.to_string())),
+    }
+}
+
+/// Waits until stdin can be read, at most for this time, rounded up to milliseconds.
+fn await_stdin(limit: Duration) -> io::Result<bool> {
+    let limit = PollTimeout::try_from(limit.as_nanos().div_ceil(1_000_000));
+    let stdin = io::stdin();
+    let mut asked = [PollFd::new(stdin.as_fd(), PollFlags::POLLIN)];
+    match poll(&mut asked, limit.unwrap_or(PollTimeout::MAX)) {
+        Err(Errno::EINTR) => Ok(false),
+        ready => Ok(ready? > 0),
     }
 }
 

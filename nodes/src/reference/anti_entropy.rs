@@ -123,7 +123,7 @@ impl AntiEntropy {
 fn hash<'a>(elements: impl IntoIterator<Item = &'a Element>) -> u64 {
     let mut hash = 0xcbf2_9ce4_8422_2325_u64;
     for element in elements {
-        for byte in element.0.to_string().bytes().chain([b'\n']) {
+        for byte in element.value().to_string().bytes().chain([b'\n']) {
             hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
         }
     }

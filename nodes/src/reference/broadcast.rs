@@ -134,7 +134,7 @@ impl Node for Broadcast {
             "broadcast" | "add" => {
                 let NewMessage { message: element } = message.body()?;
                 let element = match message.msg_id {
-                    Some(id) if self.flaws.has(Flaw::KeepsMsgId) => Element(json!(id)),
+                    Some(id) if self.flaws.has(Flaw::KeepsMsgId) => json!(id).into(),
                     _ => element,
                 };
                 self.accept(ctx, element, "");
