@@ -20,6 +20,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use checker::Verdict;
+use nodes::Services;
+use protocol::{Envelope, Service};
+use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 use workloads::transcript::{Case, TranscriptResult};
 
@@ -86,6 +89,7 @@ pub async fn run_transcript(
         pause_end: None,
         pacing: Pacing::new(&case.input, Duration::from_millis(case.limit_ms())),
         record: Record::default(),
+        services: Services::new(0),
         started: None,
         deadline: now + START_TIMEOUT,
         complete: false,
@@ -131,6 +135,7 @@ struct Session<'a> {
     pause_end: Option<Duration>,
     pacing: Pacing<'a>,
     record: Record,
+    services: Services,
     started: Option<Instant>,
     deadline: Instant,
     /// All expected output has arrived.
@@ -228,11 +233,21 @@ impl Session<'_> {
     }
 
     fn on_line(&mut self, line: &[u8]) {
-        if let Some(line) = self.record.push(line) {
-            match self.case.receiver(line) {
-                Some(node) => self.processes.0[node].forward(line),
-                None => self.pacing.on_output(line),
+        let Some(line) = self.record.push(line) else {
+            return;
+        };
+        let request = Envelope::parse(line.as_bytes()).ok();
+        // A case may play a service itself.
+        let service = request.as_ref().and_then(|one| Service::at(&one.dest));
+        let service = service.filter(|service| !self.case.has_input_from(service.name()));
+        match (request.zip(service), self.case.receiver(line)) {
+            (_, Some(node)) => self.processes.0[node].forward(line),
+            (Some((Envelope { src, dest, body }, service)), None) => {
+                let reply = self.services.execute(service, &src, body);
+                let line = json!({"src": dest, "dest": src, "body": reply.body}).to_string();
+                self.processes.0[self.case.receiver(&line).unwrap_or(0)].forward(&line);
             }
+            (None, None) => self.pacing.on_output(line),
         }
     }
 

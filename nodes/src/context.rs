@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use protocol::RawValue;
+use protocol::{RawValue, Service};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
@@ -181,6 +181,21 @@ impl Context {
     /// restarts of the peer, which may get the message several times, also after its reply. Returns
     /// the call's id, which [`Node::answered`](crate::Node::answered) gets exactly once.
     pub fn call(&mut self, dest: &str, kind: &str, body: impl Serialize, retry_ns: u64) -> u64 {
+        let line = self.request(dest, kind, &body);
+        self.calls
+            .add(self.last_call, dest, line, self.now_ns, retry_ns);
+        self.last_call
+    }
+
+    /// Asks a service, once. Returns the id with which [`Node::answered`](crate::Node::answered)
+    /// gets the reply, which may be an error.
+    pub fn ask(&mut self, service: Service, kind: &str, body: impl Serialize) -> u64 {
+        self.request(service.name(), kind, &body);
+        self.last_call
+    }
+
+    /// Sends a request with the next id, and returns its line.
+    fn request(&mut self, dest: &str, kind: &str, body: &impl Serialize) -> Vec<u8> {
         // A reply to a call of an earlier incarnation must not match a call of this one.
         self.last_call = self.last_call.max(self.incarnation() << 32) + 1;
         let head = Head {
@@ -189,11 +204,9 @@ impl Context {
             in_reply_to: None,
         };
         let mut line = Vec::new();
-        write_line(&mut line, &self.node_id, dest, &head, &body);
+        write_line(&mut line, &self.node_id, dest, &head, body);
         self.out.stdout.extend_from_slice(&line);
-        self.calls
-            .add(self.last_call, dest, line, self.now_ns, retry_ns);
-        self.last_call
+        line
     }
 
     /// Cancels a call; a reply that is still in flight is ignored.

@@ -19,16 +19,26 @@ pub(crate) enum Flaw {
     // broadcast
     ListNotSet,
     KeepsMsgId,
+    InventsElement,
+    FirstIsDeaf,
     // g-counter
     OneTotalForAll,
     LastTotalWins,
     AddsTotals,
+    OvershootsBriefly,
+    CountsRefused,
+    StopsReading,
     // pn-counter
     NetTotals,
     // lin-kv
     CachesReads,
     IgnoresFrom,
     ExecutesTwice,
+    ReadsNull,
+    MissesKeys,
+    // Proxies of services.
+    AsksLwwKv,
+    DropsWrites,
     // lww-kv
     FirstArrivalStays,
     LastArrivalWins,

@@ -1,5 +1,6 @@
 //! A node without a process: driven by lines of input and an external clock.
 
+use protocol::Service;
 use serde::Deserialize;
 
 use crate::context::{Context, INCARNATION};
@@ -105,7 +106,8 @@ impl Instance {
         }
         if let Some(call) = message.in_reply_to {
             // An error does not complete a call: a peer sends one before it is initialised.
-            if message.kind != "error" && self.ctx.calls.complete(call, &message.src) {
+            let completes = message.kind != "error" && self.ctx.calls.complete(call, &message.src);
+            if completes || Service::at(&message.src).is_some() {
                 self.node.answered(&mut self.ctx, call, message);
             }
             return;

@@ -12,6 +12,8 @@
 //!
 //! [`NODES`] lists the reference nodes, [`bugs_of`] the bugs that can be built into them.
 //!
+//! [`Services`] are the stores and the timestamp oracle that any node can ask.
+//!
 //! [`quorum`] is a quorum-replicated key-value store over HTTP.
 
 mod calls;
@@ -25,6 +27,7 @@ mod node;
 mod outbox;
 pub mod quorum;
 mod reference;
+mod services;
 pub mod starters;
 mod state_machine;
 mod stdio;
@@ -37,5 +40,6 @@ pub use instance::{Instance, Outputs, Setup};
 pub use message::Message;
 pub use node::{Failure, Handled, Node};
 pub use reference::{NODES, NodeDef, UnknownNode, build};
+pub use services::{ServiceReply, Services};
 pub use stdio::{StdioError, run_stdio};
 pub use zoo::bugs_of;

@@ -57,10 +57,22 @@ impl Failure {
         Self::new(10, format!("Requests of type {kind:?} are not supported"))
     }
 
+    /// Code 11: the operation cannot be done at present, and had no effect.
+    #[must_use]
+    pub fn unavailable(why: &str) -> Self {
+        Self::new(11, why.to_owned())
+    }
+
     /// Code 12: the request is malformed.
     #[must_use]
     pub fn malformed(why: &str) -> Self {
         Self::new(12, format!("Malformed request: {why}"))
+    }
+
+    /// Code 13: the operation failed, and may have had an effect.
+    #[must_use]
+    pub fn crash(why: &str) -> Self {
+        Self::new(13, why.to_owned())
     }
 
     /// Code 14: the operation was aborted and certainly had no effect.

@@ -3,8 +3,11 @@
 
 use std::sync::Arc;
 
+use checker::canonical;
 use checker::run::{Invocation, Operation};
 use protocol::RawValue;
+use serde::Deserialize;
+use serde_json::Value;
 
 use crate::options::Fault;
 use crate::problem::Problem;
@@ -51,7 +54,7 @@ pub struct MessageEvent {
     pub src: Arc<str>,
     /// Who shall receive it.
     pub dest: Arc<str>,
-    /// Whether it is between nodes (and not from or to a client).
+    /// Whether it is between nodes, or a node and a service, and not from or to a client.
     pub between_nodes: bool,
     /// Its body.
     pub body: Arc<RawValue>,
@@ -61,6 +64,9 @@ pub struct MessageEvent {
 
 /// Begins the `why` of a message that a node sends in another's name; the node's id follows.
 pub const WRITTEN_BY: &str = "written by ";
+
+/// Begins the `why` of a reply that a service made from an outdated value; the newest one follows.
+pub const STALE: &str = "stale: the key holds ";
 
 impl MessageEvent {
     /// The participant that wrote a message which is sent. Right programs forward requests in a
@@ -72,6 +78,18 @@ impl MessageEvent {
             .as_ref()
             .and_then(|why| why.strip_prefix(WRITTEN_BY));
         other.unwrap_or(&self.src)
+    }
+
+    /// The `key` of a request to a service, as canonical JSON; null if it has none.
+    #[must_use]
+    pub fn key(&self) -> String {
+        #[derive(Default, Deserialize)]
+        struct Keyed {
+            #[serde(default)]
+            key: Value,
+        }
+        let keyed: Keyed = serde_json::from_str(self.body.get()).unwrap_or_default();
+        canonical(&keyed.key)
     }
 }
 

@@ -49,6 +49,9 @@ pub struct RunOptions {
     pub loss: f64,
     /// The probability that a message between nodes arrives twice.
     pub duplicate: f64,
+    /// The probability that a request to a service fails: it is refused or lost, or its outcome is
+    /// unknown.
+    pub service_failure: f64,
     /// How long a client waits for an answer, in milliseconds.
     pub timeout: u64,
     /// How long a node may take to answer `init`, in milliseconds.
@@ -61,7 +64,8 @@ pub struct RunOptions {
     pub max_latency_median: Option<f64>,
     /// The greatest latency that is accepted, in milliseconds.
     pub max_latency_max: Option<f64>,
-    /// Whether lines on stdout that are no messages are only noted instead of judged.
+    /// Whether what Maelstrom would pass passes here too, and lines on stdout that are no messages
+    /// are only noted.
     pub lenient: bool,
     /// Threads run in an order drawn from the seed instead of the fair one, and give way at one in
     /// so many of their system calls (virtual time only).
@@ -90,6 +94,7 @@ impl Default for RunOptions {
             key_count: None,
             loss: 0.0,
             duplicate: 0.0,
+            service_failure: 0.0,
             timeout: 5000,
             init_timeout: 10_000,
             recovery: 10.0,

@@ -14,8 +14,6 @@ pub enum Judge {
     Progress,
     /// Worth saying, but no violation.
     Note,
-    /// The harness lacks what the node needs, so that nothing can be judged.
-    Unsupported,
 }
 
 /// One kind of problem.
@@ -81,9 +79,6 @@ problems! {
     UnknownDestination = "unknown-destination", Protocol,
         "A message is addressed to nobody in this run.",
         "Answer to the src of the request; send to peers by the ids in node_ids of init.";
-    MissingService = "missing-service", Unsupported,
-        "A node asks one of Maelstrom's services (lin-kv, seq-kv, lww-kv, lin-tso), which Splitbrain does not offer yet. The run ends there, and is unknown.",
-        "Splitbrain does not offer this service yet, so this program cannot be judged.";
     MissingInReplyTo = "missing-in-reply-to", Protocol,
         "A message to a client has no in_reply_to.",
         "Copy the request's msg_id into the answer's in_reply_to.";

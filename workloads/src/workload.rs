@@ -78,6 +78,17 @@ impl Workload {
         })
     }
 
+    /// Whether it promises that a counter or a set converges as time passes, without being read.
+    #[must_use]
+    pub fn converges_by_itself(&self) -> bool {
+        self.checks.iter().any(|check| match &check.judge {
+            Judge::Guarantee(Guaranteed { guarantee, .. }) => {
+                guarantee.level == Level::Eventual && !guarantee.model.has_levels()
+            }
+            _ => false,
+        })
+    }
+
     /// Whether these are checks of this workload.
     ///
     /// # Errors

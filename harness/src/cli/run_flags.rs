@@ -9,12 +9,23 @@ use workloads::options::{Availability, Concurrency, Fault, LatencyDist, Topology
 #[command(next_help_heading = "Run")]
 pub(crate) struct RunFlags {
     /// Which workload: one of `splitbrain list workloads`, or a file such as ./my.toml.
-    #[arg(short, long)]
+    #[arg(short, long, default_value = "lin-kv")]
     workload: String,
 
     /// How many nodes; they are called n0, n1, ... [default: 5]
     #[arg(long, value_name = "N")]
     node_count: Option<usize>,
+
+    /// As in Jepsen: one node for each name in a comma list. They are called n0, n1, ... all the
+    /// same.
+    #[arg(
+        short,
+        long,
+        visible_alias = "node",
+        value_name = "NAMES",
+        value_delimiter = ','
+    )]
+    nodes: Vec<String>,
 
     /// How many clients: a number, or 2n for two per node. [default: 1n]
     #[arg(long, value_name = "N")]
@@ -65,6 +76,11 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     duplicate: Option<f64>,
 
+    /// The probability that a request to a service (lin-kv, ...) is refused or lost, or that its
+    /// outcome is unknown. [default: 0]
+    #[arg(long, value_name = "P", allow_negative_numbers = true)]
+    service_failure: Option<f64>,
+
     /// How long a client waits for an answer, in milliseconds. [default: 5000]
     #[arg(long, value_name = "MS")]
     timeout: Option<u64>,
@@ -89,7 +105,7 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "MS", allow_negative_numbers = true)]
     max_latency_max: Option<f64>,
 
-    /// Only note lines on stdout that are no messages, instead of judging them.
+    /// Pass what Maelstrom would pass, and only note lines on stdout that are no messages.
     #[arg(long)]
     lenient: bool,
 
@@ -130,10 +146,11 @@ impl RunFlags {
     /// The options of the run; those that are not given are these, or the usual ones.
     pub(super) fn options(&self, default: Option<&RunOptions>) -> RunOptions {
         let default = default.cloned().unwrap_or_default();
+        let named = Some(self.nodes.len()).filter(|count| *count > 0);
         RunOptions {
             workload: self.workload.clone(),
             workload_text: default.workload_text,
-            node_count: self.node_count.unwrap_or(default.node_count),
+            node_count: self.node_count.or(named).unwrap_or(default.node_count),
             concurrency: self.concurrency.unwrap_or(default.concurrency),
             rate: self.rate.unwrap_or(default.rate),
             time_limit: self.time_limit.unwrap_or(default.time_limit),
@@ -149,6 +166,7 @@ impl RunFlags {
             key_count: self.key_count.or(default.key_count),
             loss: self.loss.unwrap_or(default.loss),
             duplicate: self.duplicate.unwrap_or(default.duplicate),
+            service_failure: self.service_failure.unwrap_or(default.service_failure),
             timeout: self.timeout.unwrap_or(default.timeout),
             init_timeout: self.init_timeout.unwrap_or(default.init_timeout),
             recovery: self.recovery.unwrap_or(default.recovery),

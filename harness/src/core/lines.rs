@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use protocol::{BodyHead, Envelope, EnvelopeError, RawValue};
+use protocol::{BodyHead, Envelope, EnvelopeError, RawValue, Service};
 use serde_json::Number;
 use workloads::event::MessageStep;
 use workloads::problem::Problem;
@@ -11,8 +11,9 @@ use super::Core;
 use super::recorder::{Details, Message};
 
 /// The participant that an address means.
-enum Address {
+pub(super) enum Address {
     Node(usize),
+    Service(Service),
     Client(usize),
     Admin,
     Nobody,
@@ -39,9 +40,6 @@ pub(super) fn quote(line: &[u8]) -> String {
         _ => format!("`{text}`"),
     }
 }
-
-/// The services of Maelstrom that nodes can ask.
-const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 
 impl Core<'_> {
     /// Takes a line that a node wrote.
@@ -79,15 +77,19 @@ impl Core<'_> {
         match self.address(&envelope.dest) {
             Address::Node(to) => {
                 let message = self.recorder.message(&src, &dest, body, from != to);
-                self.route(from, to, &message);
+                self.record_send(from, &message);
+                self.transmit(from, to, &message);
+            }
+            Address::Service(service) => {
+                let dest = self.services.address(service);
+                let message = self.recorder.message(&src, &dest, body, true);
+                self.record_send(from, &message);
+                self.transmit(from, self.router.place_of(service), &message);
             }
             Address::Client(slot) => {
                 let message = self.recorder.message(&src, &dest, body, false);
                 self.record_send(from, &message);
-                self.record_message(MessageStep::Deliver, &message, None);
-                if let Some(msg_id) = self.in_reply_to(from, &message) {
-                    self.client_reply(slot, from, &message, msg_id);
-                }
+                self.deliver_to_client(slot, from, &message);
             }
             Address::Admin => {
                 let message = self.recorder.message(&src, &dest, body, false);
@@ -105,7 +107,18 @@ impl Core<'_> {
         }
     }
 
-    fn address(&self, id: &str) -> Address {
+    /// A message that the node `from` is responsible for reaches a client.
+    pub(super) fn deliver_to_client(&mut self, slot: usize, from: usize, message: &Message) {
+        self.record_message(MessageStep::Deliver, message, None);
+        if let Some(msg_id) = self.in_reply_to(from, message) {
+            self.client_reply(slot, from, message, msg_id);
+        }
+    }
+
+    pub(super) fn address(&self, id: &str) -> Address {
+        if let Some(service) = Service::at(id) {
+            return Address::Service(service);
+        }
         let index = |digits: &str| digits.parse::<usize>().ok().filter(|_| is_plain(digits));
         if let Some(slot) = id.strip_prefix('c').and_then(index) {
             return match slot {
@@ -129,7 +142,7 @@ impl Core<'_> {
         match self.address(id) {
             Address::Node(node) => self.node_id(node),
             Address::Client(slot) => Arc::clone(&self.clients[slot].id),
-            Address::Admin | Address::Nobody => id.into(),
+            Address::Service(_) | Address::Admin | Address::Nobody => id.into(),
         }
     }
 
@@ -183,7 +196,7 @@ impl Core<'_> {
         let problem = match self.address(&envelope.src) {
             Address::Nobody => Problem::UnknownSource,
             Address::Client(_) => return,
-            Address::Node(_) | Address::Admin => Problem::ForeignSource,
+            Address::Node(_) | Address::Service(_) | Address::Admin => Problem::ForeignSource,
         };
         let what = format!(
             "{} sent a message with src `{}`, which is not its id: {}.",
@@ -205,14 +218,7 @@ impl Core<'_> {
             message: Some(message.id),
             ..Details::default()
         };
-        let problem = match SERVICES.contains(&&*message.dest) {
-            true => {
-                self.over = Some("a service that the nodes need is missing");
-                Problem::MissingService
-            }
-            false => Problem::UnknownDestination,
-        };
-        self.problem(from, problem, what, details);
+        self.problem(from, Problem::UnknownDestination, what, details);
     }
 
     /// The request that a message to a client answers; complains when it does not say so.

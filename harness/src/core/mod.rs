@@ -8,6 +8,7 @@
 //! - `nodes`: start, `init`, set-up, death and restart of nodes; the barrier.
 //! - `clients`: one outstanding request each, time-outs, answers.
 //! - `router`: one queue per directed link, latency, and what faults do to messages.
+//! - `services`: `lin-kv` and the others, which nodes can ask.
 //! - `nemesis`: begins and ends the planned faults.
 //! - `phases`: boot, main, recovery, final reads.
 //! - `recorder`: numbers messages and operations and emits events.
@@ -25,6 +26,7 @@ mod nodes;
 mod phases;
 mod recorder;
 mod router;
+mod services;
 mod spelling;
 mod storm;
 mod timers;
@@ -132,12 +134,15 @@ pub struct Core<'a> {
     clients: Vec<Client>,
     admin: admin::Admin,
     router: Router,
+    services: services::Hosted,
     recorder: Recorder,
     storm: StormWatch,
     left_out: spelling::LeftOut,
     timers: Timers,
     nemesis: Nemesis,
     phase: Phase,
+    /// See [`Workload::converges_by_itself`].
+    converges_by_itself: bool,
     /// Number of operations of the last final pass that nodes did not answer.
     unanswered: u64,
     /// What a node did that ends the run, if one did.
@@ -165,12 +170,14 @@ impl<'a> Core<'a> {
             generator,
             admin: admin::Admin::new(),
             router: Router::new(plan),
+            services: services::Hosted::new(plan),
             recorder: Recorder::new(plan.options.client_count()),
             storm: StormWatch::new(plan, limits.lines_per_second),
             left_out: spelling::LeftOut::new(),
             timers: Timers::default(),
             nemesis: Nemesis::default(),
             phase: Phase::Boot,
+            converges_by_itself: workload.converges_by_itself(),
             unanswered: 0,
             over: None,
             now_ns: 0,

@@ -123,6 +123,11 @@ impl Node {
         )
     }
 
+    /// Whether its process runs and is not stopped.
+    pub(super) fn is_listening(&self) -> bool {
+        self.is_running() && !self.paused
+    }
+
     /// The nemesis kills it; false when there is nothing to kill.
     pub(super) fn kill(&mut self) -> bool {
         let alive = self.is_running() || self.state == State::Starting;

@@ -6,6 +6,7 @@
 //! that is silent for a moment proves nothing, because a node may retry only once a second.
 
 use checker::run::Operation;
+use protocol::Service;
 
 use super::{Core, MS, Output, TimeNs, Timer};
 
@@ -90,11 +91,18 @@ impl Core<'_> {
             Phase::Main { end_ns } => (self.now_ns >= end_ns).then_some(Phase::Recovery),
             Phase::Recovery => (self.all_idle() && self.nobody_is_getting_ready()).then(|| {
                 let limit_ns = self.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
-                Phase::Final(FinalPass {
+                let next = FinalPass {
                     pass: 0,
                     round: 0,
                     limit_ns,
-                })
+                };
+                match self.reads_would_heal() {
+                    true => Phase::Wait {
+                        next,
+                        at_ns: limit_ns,
+                    },
+                    false => Phase::Final(next),
+                }
             }),
             Phase::Final(pass) if self.all_idle() => Some(self.next_round(pass)),
             Phase::Wait { next, at_ns } => (self.now_ns >= at_ns).then_some(Phase::Final(next)),
@@ -120,6 +128,12 @@ impl Core<'_> {
             }
             Phase::Boot | Phase::Final(_) => {}
         }
+    }
+
+    /// Whether repeated final reads could bring about the convergence that they look for: each
+    /// request moves a weak service forward. Then nodes are read once, after all the recovery time.
+    fn reads_would_heal(&self) -> bool {
+        self.converges_by_itself && self.services.asked().any(Service::is_weak)
     }
 
     /// Begins the operations of a round; a round without any ends the pass.

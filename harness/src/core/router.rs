@@ -1,11 +1,11 @@
-//! Messages between nodes: one queue per directed link, latency, and what faults do to them.
+//! Messages between nodes and services: one queue per directed link, latency, and what faults do to them.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::Envelope;
+use protocol::{Envelope, Service};
 use workloads::event::MessageStep;
 use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::Stream;
@@ -23,9 +23,15 @@ const MAX_QUEUED_BYTES: usize = 64 << 20;
 /// overtake on another way would stay hidden.
 const SMALL_LATENCY_MS: f64 = 5.0;
 
+/// The same to and from a service. Programs ask one hundreds of times in a row for an operation, and
+/// would run into their timeouts.
+const SERVICE_LATENCY_MS: f64 = 0.5;
+
 /// All links, and what waits on them.
 pub(super) struct Router {
     nodes: usize,
+    /// Number of places that links connect: the nodes, and then the services.
+    places: usize,
     links: Vec<Link>,
     /// Whether every message arrives at once unless a fault says otherwise, so that nothing need
     /// be drawn for it.
@@ -42,6 +48,7 @@ pub(super) struct Router {
 /// How long messages take if nothing is wrong.
 struct Latency {
     mean_ms: f64,
+    service_mean_ms: f64,
     dist: LatencyDist,
     /// No message overtakes another one of the same link, as on a connection.
     keeps_order: bool,
@@ -52,11 +59,13 @@ impl Latency {
         match options.latency {
             Some(mean_ms) => Self {
                 mean_ms,
+                service_mean_ms: mean_ms,
                 dist: options.latency_dist,
                 keeps_order: false,
             },
             None => Self {
                 mean_ms: SMALL_LATENCY_MS,
+                service_mean_ms: SERVICE_LATENCY_MS,
                 dist: LatencyDist::Uniform,
                 keeps_order: true,
             },
@@ -113,7 +122,8 @@ struct Draws {
 impl Router {
     pub(super) fn new(plan: &Plan) -> Self {
         let options = &plan.options;
-        let ids = &plan.node_ids;
+        let nodes = plan.node_ids.iter().map(String::as_str);
+        let ids: Vec<&str> = nodes.chain(Service::ALL.map(Service::name)).collect();
         let label = |from: usize, to: usize| format!("link/{}>{}", ids[from], ids[to]);
         let link = |i: usize| Link {
             queue: BinaryHeap::new(),
@@ -122,7 +132,8 @@ impl Router {
             random: plan.seed.stream(&label(i / ids.len(), i % ids.len())),
         };
         Self {
-            nodes: ids.len(),
+            nodes: plan.node_ids.len(),
+            places: ids.len(),
             links: (0..ids.len() * ids.len()).map(link).collect(),
             plain: options.latency == Some(0.0)
                 && options.loss == 0.0
@@ -139,11 +150,25 @@ impl Router {
 
     /// Sets what the active faults do to a link.
     pub(super) fn set_effect(&mut self, from: usize, to: usize, effect: LinkEffect) {
-        self.links[from * self.nodes + to].effect = effect;
+        self.links[from * self.places + to].effect = effect;
+    }
+
+    /// The place of a service among the ends of links.
+    pub(super) fn place_of(&self, service: Service) -> usize {
+        self.nodes + service as usize
+    }
+
+    /// Whether a link leads to or from a service.
+    fn is_of_service(&self, link: usize) -> bool {
+        (link / self.places).max(link % self.places) >= self.nodes
     }
 
     fn draw(&mut self, link: usize, now_ns: TimeNs) -> Draws {
         let latency = &self.latency;
+        let mean_ms = match self.is_of_service(link) {
+            true => latency.service_mean_ms,
+            false => latency.mean_ms,
+        };
         let link = &mut self.links[link];
         let random = &mut link.random;
         let mut draws = Draws {
@@ -151,7 +176,7 @@ impl Router {
             duplicated: random.unit(),
             held_back: random.unit(),
             extra: random.unit(),
-            latency_ns: [0; 2].map(|_| latency_ns(latency.dist, latency.mean_ms, random)),
+            latency_ns: [0; 2].map(|_| latency_ns(latency.dist, mean_ms, random)),
         };
         if latency.keeps_order {
             link.last_ns = link.last_ns.max(now_ns + draws.latency_ns[0]);
@@ -160,7 +185,7 @@ impl Router {
         draws
     }
 
-    /// How many messages are on their way and not held back by a fault.
+    /// How many messages are on their way from node to node and not held back by a fault.
     pub(super) fn on_their_way(&self) -> usize {
         self.on_their_way
     }
@@ -173,7 +198,7 @@ impl Router {
 
     fn enqueue(&mut self, link: usize, at_ns: TimeNs, is_late: bool, message: Message) {
         self.queued_bytes += message.bytes();
-        self.on_their_way += usize::from(!is_late);
+        self.on_their_way += usize::from(!is_late && !self.is_of_service(link));
         self.sequence += 1;
         let sequence = self.sequence;
         self.links[link].queue.push(Reverse(Queued {
@@ -193,7 +218,7 @@ impl Router {
             is_late, message, ..
         }) = queue.pop()?;
         self.queued_bytes -= message.bytes();
-        self.on_their_way -= usize::from(!is_late);
+        self.on_their_way -= usize::from(!is_late && !self.is_of_service(link));
         Some(message)
     }
 }
@@ -208,10 +233,9 @@ fn latency_ns(dist: LatencyDist, mean_ms: f64, random: &mut Stream) -> TimeNs {
 }
 
 impl Core<'_> {
-    /// Takes a message that one node sends to another.
-    pub(super) fn route(&mut self, from: usize, to: usize, message: &Message) {
-        self.record_send(from, message);
-        let link = from * self.router.nodes + to;
+    /// Puts a message on the link between two places: nodes, or a node and a service.
+    pub(super) fn transmit(&mut self, from: usize, to: usize, message: &Message) {
+        let link = from * self.router.places + to;
         if self.router.plain {
             self.arrive(link, message);
             return;
@@ -222,6 +246,10 @@ impl Core<'_> {
             let most_ns = (SMALL_LATENCY_MS * MS as f64) as TimeNs;
             let delay_ns = draws.latency_ns[0].min(most_ns);
             self.enqueue(link, delay_ns, 0, message.clone());
+            return;
+        }
+        if self.router.is_of_service(link) {
+            self.enqueue(link, draws.latency_ns[0], 0, message.clone());
             return;
         }
         let effect = self.router.links[link].effect;
@@ -281,7 +309,15 @@ impl Core<'_> {
             self.record_drop(message, why);
             return;
         }
-        self.deliver_to_node(link % self.router.nodes, message);
+        let (from, to) = (link / self.router.places, link % self.router.places);
+        match to.checked_sub(self.router.nodes) {
+            Some(service) => self.serve(Service::ALL[service], from, message),
+            // A node may ask a service before it answers `init`.
+            None if from >= self.router.nodes && self.nodes[to].is_listening() => {
+                self.hand_over(to, message);
+            }
+            None => self.deliver_to_node(to, message),
+        }
     }
 
     /// Hands a message to a node: now, when it continues, after the barrier, or not at all.

@@ -190,7 +190,8 @@ impl Core<'_> {
     /// At the end of a run: notes that nodes talked far more than operations needed, if they did.
     pub(super) fn note_needless_messages(&mut self) {
         let (sent, ops) = (self.recorder.between_nodes, self.recorder.ops);
-        let links = (self.nodes.len() * self.nodes.len().saturating_sub(1)) as u64;
+        let others = self.nodes.len().saturating_sub(1) + self.services.asked().count();
+        let links = (self.nodes.len() * others) as u64;
         let explained = ops.max(1) * NEEDED_PER_OP + self.now_ns / SECOND_NS * NEEDED_PER_SECOND;
         if self.storm.is_told || sent <= explained * links {
             return;

@@ -271,7 +271,7 @@ impl Grader<'_> {
                 _ => dir.join(seed.to_string()),
             };
             let request = RunRequest {
-                program: program.clone(),
+                program: program.for_item(&item.id, &order.options.workload),
                 seed: *seed,
                 options: order.options.clone(),
                 place: Place::At(place),
@@ -329,7 +329,8 @@ async fn transcript(request: &GradeRequest, item: &Item, case: &Case, cpu: Durat
     let Some(program) = &request.program else {
         return points::undecided(item, "there is no program (--bin)".to_owned());
     };
-    let done = run_transcript(case, program, &dir, cpu).await;
+    let program = program.for_item(&item.id, &request.suite.name);
+    let done = run_transcript(case, &program, &dir, cpu).await;
     let done = done.map_err(|error| format!("{}: {error}", dir.display()));
     points::of_transcript(item, done)
 }

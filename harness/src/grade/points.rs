@@ -126,7 +126,7 @@ fn judge(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, St
     };
     if expect != Verdict::Invalid {
         return match run.verdict {
-            Verdict::Valid => (Verdict::Valid, String::new()),
+            Verdict::Valid => (Verdict::Valid, reached(run)),
             other => (other, run.summary.clone()),
         };
     }
@@ -152,6 +152,12 @@ fn judge(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, St
             ),
         ),
     }
+}
+
+/// The limits of a run beside what it reached, if it has any.
+fn reached(run: &VerdictDocument) -> String {
+    let limits = run.checks.iter().find(|check| check.name == "limits");
+    limits.map_or(String::new(), |check| check.summary.clone())
 }
 
 /// The row of a cluster: the item's points, in proportion to the points of the passed checks.

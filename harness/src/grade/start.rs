@@ -12,6 +12,7 @@ use workloads::{Event, RunOptions, Workload, workload_of};
 
 use super::Grader;
 use crate::run::{Place, RunRequest, run};
+use crate::supervisor::Program;
 
 /// Name of the directory of this run.
 const START: &str = "start";
@@ -22,7 +23,8 @@ impl Grader<'_> {
         let items = &self.request.suite.items;
         let has_others = |item: &Item| item.is_part() || matches!(item.kind, ItemKind::Cluster(_));
         let program = self.request.program.as_ref();
-        let program = program.filter(|_| !items.iter().any(has_others))?;
+        let is_one = |program: &&Program| program.for_item("", "") == **program;
+        let program = program.filter(|one| is_one(one) && !items.iter().any(has_others))?;
         let dir = self.request.dir.join(START);
         // The `init` of a workload may have fields that the program cannot do without.
         let of_run = items.iter().find_map(|item| match &item.kind {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use checker::EventKind;
 use checker::run::{Completion, HistoryLine, Invocation, Operation};
-use protocol::RawValue;
+use protocol::{RawValue, Service};
 use results::RunDir;
 use results::run_dir::{HISTORY, JOURNAL, JournalEvent, JournalLine, RunDirError};
 use serde::Deserialize;
@@ -182,7 +182,8 @@ impl Messages<'_> {
             step,
             src: src.into(),
             dest: dest.into(),
-            between_nodes: is_node(src) && is_node(dest),
+            between_nodes: Service::at(dest).is_some()
+                || is_node(dest) && (is_node(src) || Service::at(src).is_some()),
             body: self.bodies.get(&id).cloned()?,
             why: line.why.as_deref().map(Into::into),
         }))

@@ -45,6 +45,21 @@ impl Program {
         }
     }
 
+    /// The program for one item of a suite: `{item}` and `{workload}` in its path and arguments are
+    /// replaced by these.
+    #[must_use]
+    pub fn for_item(&self, item: &str, workload: &str) -> Self {
+        let fill = |text: &str| text.replace("{item}", item).replace("{workload}", workload);
+        Self {
+            bin: self
+                .bin
+                .to_str()
+                .map_or(self.bin.clone(), |bin| fill(bin).into()),
+            args: self.args.iter().map(|arg| fill(arg)).collect(),
+            ..self.clone()
+        }
+    }
+
     /// The program with absolute paths, because each node runs in its own directory. Symbolic links
     /// are kept: a Python of a virtual environment finds its files by the link's path. An argument
     /// that names an existing path (`node.py`, `./config`, `.`) becomes absolute as well, so that

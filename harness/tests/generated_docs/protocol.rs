@@ -109,7 +109,6 @@ fn problems() -> String {
             Judge::Crash => "crash",
             Judge::Progress => "progress",
             Judge::Note => "(note)",
-            Judge::Unsupported => "(unknown)",
         };
         vec![code(problem.name), judge.to_owned(), problem.doc.to_owned()]
     });

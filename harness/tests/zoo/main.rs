@@ -3,6 +3,7 @@
 //! Most of them run in this process under a simulated clock: hundreds of runs take seconds. The
 //! same nodes also run as `processes`, in virtual time.
 
+mod maelstrom;
 mod processes;
 #[path = "../exact/skip.rs"]
 mod skip;
@@ -104,6 +105,9 @@ zoo! {
     lww_kv = "lww-kv",
     vector_kv = "vector-kv",
     anti_entropy = "anti-entropy",
+    seq_kv = "seq-kv",
+    lww_kv_service = "lww-kv-service",
+    lin_tso = "lin-tso",
 }
 
 /// The figures of a check in a run of the reference node.

@@ -13,6 +13,9 @@ use crate::{Context, Failure, Handled, Message, Node};
 /// Time to wait for a topology before a full mesh is assumed.
 const TOPOLOGY_TIMEOUT_NS: u64 = 1_000_000_000;
 const NO_TOPOLOGY: &str = "no-topology";
+/// Number of nodes from which a star replaces the topology that is suggested: its paths are too long
+/// then, or its links too many.
+const STAR_FROM: usize = 20;
 
 /// The neighbours of each node.
 type Topology = BTreeMap<String, BTreeSet<String>>;
@@ -96,6 +99,17 @@ fn full_mesh(ctx: &Context) -> Topology {
     ids().map(|id| (id.to_owned(), others(id))).collect()
 }
 
+/// The topology in which the first node is the only neighbour of all others.
+fn star(ctx: &Context) -> Topology {
+    let hub = ctx.primary().to_owned();
+    let all = ctx.peers().chain([ctx.node_id()]).map(str::to_owned);
+    match hub == ctx.node_id() {
+        true => [(hub.clone(), all.filter(|id| *id != hub).collect())].into(),
+        // A leaf needs no other entry than its own.
+        false => [(ctx.node_id().to_owned(), [hub].into())].into(),
+    }
+}
+
 #[derive(Deserialize)]
 struct Neighbours {
     topology: Topology,
@@ -127,7 +141,10 @@ impl Node for Broadcast {
     fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
         match &*message.kind {
             "topology" => {
-                let Neighbours { topology } = message.body()?;
+                let Neighbours { mut topology } = message.body()?;
+                if topology.len() >= STAR_FROM {
+                    topology = star(ctx);
+                }
                 self.set_topology(ctx, topology);
                 ctx.reply(message, "topology_ok", ());
             }
@@ -142,6 +159,9 @@ impl Node for Broadcast {
                 self.flush(ctx);
             }
             "read" => {
+                if self.flaws.has(Flaw::InventsElement) {
+                    self.seen.insert(Element(json!(-1)));
+                }
                 let all: Vec<&Element> = self.seen.iter().chain(&self.repeated).collect();
                 let field = if self.is_set { "value" } else { "messages" };
                 ctx.reply(message, "read_ok", BTreeMap::from([(field, all)]));
@@ -154,7 +174,8 @@ impl Node for Broadcast {
     fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
         if message.kind == "gossip" {
             let Gossip { messages } = message.body()?;
-            for element in messages {
+            let is_deaf = self.flaws.has(Flaw::FirstIsDeaf) && ctx.primary() == ctx.node_id();
+            for element in messages.into_iter().filter(|_| !is_deaf) {
                 self.accept(ctx, element, &message.src);
             }
             ctx.reply(message, "gossip_ok", ());

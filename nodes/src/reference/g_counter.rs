@@ -17,6 +17,9 @@ pub(super) struct Counter {
     /// By node; what was subtracted has a total of its own.
     totals: BTreeMap<String, i128>,
     outbox: Outbox<String>,
+    /// Number of requests, and when the last add came, for bugs.
+    requests: u64,
+    added_ns: Option<u64>,
 }
 
 /// The format of gossip and storage.
@@ -53,6 +56,8 @@ impl Counter {
             only_grows: false,
             totals: BTreeMap::new(),
             outbox: Outbox::new(flaws),
+            requests: 0,
+            added_ns: None,
         }
     }
 
@@ -119,6 +124,7 @@ impl Node for Counter {
     }
 
     fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+        self.requests += 1;
         match &*message.kind {
             "add" => {
                 let Add { delta } = message.body()?;
@@ -126,15 +132,26 @@ impl Node for Counter {
                     return Err(Failure::malformed("this counter only grows"));
                 }
                 self.add(ctx, delta);
-                ctx.reply(message, "add_ok", ());
+                self.added_ns = Some(ctx.now_ns());
+                match self.flaws.has(Flaw::CountsRefused) && self.requests.is_multiple_of(5) {
+                    true => ctx.reply_error(message, &Failure::unavailable("busy")),
+                    false => ctx.reply(message, "add_ok", ()),
+                }
                 self.flush(ctx);
+            }
+            "read" if self.flaws.has(Flaw::StopsReading) && self.requests > 20 => {
+                return Err(Failure::unavailable("compacting"));
             }
             "read" => {
                 let signed = self.totals.iter().map(|(owner, total)| {
                     let is_subtracted = owner.starts_with(MINUS);
                     if is_subtracted { -total } else { *total }
                 });
-                let value = signed.fold(0, i128::saturating_add);
+                let mut value = signed.fold(0, i128::saturating_add);
+                let is_recent = |at_ns| ctx.now_ns() < at_ns + 50_000_000;
+                if self.flaws.has(Flaw::OvershootsBriefly) && self.added_ns.is_some_and(is_recent) {
+                    value = value.saturating_mul(2);
+                }
                 ctx.reply(message, "read_ok", Sum { value });
             }
             other => return Err(Failure::not_supported(other)),

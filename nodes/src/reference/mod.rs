@@ -6,10 +6,13 @@ mod echo;
 mod g_counter;
 mod lww_kv;
 mod primary;
+mod proxy;
 mod siblings;
 mod timestamp;
 mod unique_ids;
 mod vector_kv;
+
+use protocol::Service;
 
 use crate::state_machine::Kv;
 use crate::zoo::{BUGS, Flaw, Flaws};
@@ -76,6 +79,21 @@ pub const NODES: &[NodeDef] = &[
         name: "anti-entropy",
         title: "A set that is compared by digest before it is sent",
         new: |flaws| Box::new(anti_entropy::AntiEntropy::new(flaws)),
+    },
+    NodeDef {
+        name: "seq-kv",
+        title: "Passes requests on to the service seq-kv",
+        new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::SeqKv)),
+    },
+    NodeDef {
+        name: "lww-kv-service",
+        title: "Passes requests on to the service lww-kv",
+        new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::LwwKv)),
+    },
+    NodeDef {
+        name: "lin-tso",
+        title: "Passes requests on to the service lin-tso",
+        new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::LinTso)),
     },
 ];
 

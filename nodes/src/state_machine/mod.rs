@@ -3,13 +3,15 @@
 //! Replication is not their business. A reference node is one of them inside a replication
 //! protocol, and a service is one inside a consistency model.
 
-mod kv;
+pub(crate) mod kv;
+mod tso;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::{Failure, Message};
 pub(crate) use kv::Kv;
+pub(crate) use tso::Tso;
 
 /// A deterministic state machine. Its commands are the bodies of requests.
 pub(crate) trait StateMachine {

@@ -14,6 +14,7 @@
 //! - [`BodyHead`]: the three fields that every body may have.
 //! - [`Request`] and [`Reply`]: what clients send, and what they receive, read by its fields.
 //! - [`ERRORS`]: the registry of error codes and whether each is definite.
+//! - [`Service`]: what nodes can ask beside each other.
 //! - [`number`]: numbers compared by value however large they are.
 
 mod body;
@@ -21,9 +22,11 @@ mod envelope;
 mod error;
 pub mod number;
 mod reply;
+mod service;
 
 pub use body::{Body, BodyHead, Request, init_request};
 pub use envelope::{Envelope, EnvelopeError};
 pub use error::{ERRORS, ErrorDef, error_by_code};
 pub use reply::{Reply, Spelling};
 pub use serde_json::value::RawValue;
+pub use service::Service;

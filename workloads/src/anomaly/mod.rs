@@ -67,6 +67,15 @@ c1 -> n0  generate    n0 -> c1  generate_ok 1
 c2 -> n1  generate    n1 -> c2  generate_ok 1   <- n0 gave out 1 before",
     },
     AnomalyDef {
+        name: "timestamp-regress",
+        meaning: "A timestamp is not greater than one that had been answered before it was asked \
+                  for. The usual causes are a counter or a clock for each node, and timestamps that \
+                  are fetched in advance.",
+        example: "\
+c1 -> n0  ts    n0 -> c1  ts_ok 100
+c2 -> n1  ts    n1 -> c2  ts_ok 7   <- 100 had been answered before",
+    },
+    AnomalyDef {
         name: "lost-element",
         meaning: "A value was acknowledged, or shown by a node, and is not there afterwards. The \
                   usual causes are a message to a neighbour that is sent once and never again \

@@ -53,7 +53,7 @@ impl RunOptions {
             false => (self.time_limit / MOST_FAULTS).max(SHORT),
         };
         let or = |value: Option<f64>, default| value.unwrap_or(default);
-        let ranges: [(&'static str, f64, f64, f64); 17] = [
+        let ranges: [(&'static str, f64, f64, f64); _] = [
             ("node_count", self.node_count as f64, 1.0, 1000.0),
             ("concurrency", self.client_count() as f64, 1.0, 10_000.0),
             ("rate", self.rate, 0.0, 1e6),
@@ -63,6 +63,7 @@ impl RunOptions {
             ("key_count", self.key_count.unwrap_or(1) as f64, 1.0, 1e6),
             ("loss", self.loss, 0.0, 1.0),
             ("duplicate", self.duplicate, 0.0, 1.0),
+            ("service_failure", self.service_failure, 0.0, 1.0),
             ("timeout", self.timeout as f64, 1.0, longest_ms),
             ("init_timeout", self.init_timeout as f64, 1.0, longest_ms),
             ("recovery", self.recovery, 0.0, LONGEST_S),

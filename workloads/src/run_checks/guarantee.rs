@@ -7,12 +7,14 @@ use checker::recorded::HistoryBuilder;
 use checker::run::{CheckResult, Invocation, Operation};
 use checker::{Budget, Guarantee, Settings, Verdict};
 
+use crate::maelstrom;
 use crate::monitor::Monitor;
+use crate::options::RunOptions;
 use crate::workload::Guaranteed;
 
 /// Maximum number of steps for a judgement, which takes a few seconds. Unlike a limit of time it
 /// ends the same run at the same point on every machine.
-const MAX_STEPS: u64 = 1_000_000_000;
+pub(crate) const MAX_STEPS: u64 = 1_000_000_000;
 /// A history is judged early when it has this number of operations, and again when it has grown by
 /// an eighth, so that all judgements take at most nine times as long as the last one.
 const FIRST: usize = 16;
@@ -30,10 +32,11 @@ pub(crate) struct GuaranteeMonitor {
     /// Number of operations at which it is judged early, if a violation ends the run.
     due: Option<usize>,
     is_violated: bool,
+    is_of_maelstrom: bool,
 }
 
 impl GuaranteeMonitor {
-    pub(super) fn new(name: &'static str, what: &Guaranteed, judges_early: bool) -> Self {
+    pub(super) fn new(name: &'static str, what: &Guaranteed, options: &RunOptions) -> Self {
         let mut history = HistoryBuilder::default();
         Self {
             name,
@@ -42,8 +45,9 @@ impl GuaranteeMonitor {
             functions: what.functions.clone(),
             history,
             messages: Vec::new(),
-            due: judges_early.then_some(FIRST),
+            due: options.stop_on_violation.then_some(FIRST),
             is_violated: false,
+            is_of_maelstrom: maelstrom::has_workload(options),
         }
     }
 
@@ -121,6 +125,12 @@ impl Monitor for GuaranteeMonitor {
 
     fn finish(&mut self) -> CheckResult {
         let mut result = self.judge();
+        if self.is_of_maelstrom && result.verdict == Verdict::Invalid {
+            let history = self.history.so_far();
+            let why = maelstrom::passes_history(self.guarantee, &self.settings, history);
+            let figure = why.map(|why| (maelstrom::PASSES.to_owned(), why.into()));
+            result.figures.extend(figure);
+        }
         for anomaly in &mut result.anomalies {
             for op in &anomaly.ops {
                 let at = self.messages.binary_search_by_key(op, |(index, _)| *index);

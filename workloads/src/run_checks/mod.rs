@@ -4,8 +4,8 @@ use checker::Verdict;
 use checker::run::CheckResult;
 
 use crate::Event;
-use crate::event::ProblemEvent;
 use crate::generator::Setup;
+use crate::maelstrom;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::problem::Judge;
@@ -19,19 +19,23 @@ mod guard;
 mod limits;
 mod problems;
 mod progress;
+mod stale_answers;
 mod stats;
 mod unanswered;
 
 pub use stats::{Stats, StatsFold};
 
 use guarantee::GuaranteeMonitor;
+pub(crate) use guarantee::MAX_STEPS;
 use guard::Guarded;
+use stale_answers::StaleAnswers;
 
 /// All checks of one run. A check that panics becomes `unknown`; the others go on.
 pub struct RunChecks {
     checks: Vec<Guarded>,
     rules: Guarded<Vec<CheckResult>>,
     side_channel: Option<Guarded<Outcome>>,
+    stale_answers: StaleAnswers,
     stats: StatsFold,
     options: RunOptions,
 }
@@ -54,7 +58,7 @@ impl RunChecks {
         let mut checks: Vec<Box<dyn Monitor>> = vec![
             Box::new(problems::ProblemCheck::new("protocol", Judge::Protocol)),
             Box::new(problems::ProblemCheck::new("crash", Judge::Crash)),
-            Box::new(progress::Progress::new(workload)),
+            Box::new(progress::Progress::new(workload, options)),
         ];
         let mut rules = Vec::new();
         for check in workload
@@ -66,8 +70,7 @@ impl RunChecks {
                 workload::Judge::Monitor(monitor) => checks.push(monitor(setup)),
                 workload::Judge::Rule(rule) => rules.push((check.name, *rule)),
                 workload::Judge::Guarantee(what) => {
-                    let early = options.stop_on_violation;
-                    checks.push(Box::new(GuaranteeMonitor::new(check.name, what, early)));
+                    checks.push(Box::new(GuaranteeMonitor::new(check.name, what, options)));
                 }
             }
         }
@@ -79,6 +82,7 @@ impl RunChecks {
             rules: Guarded::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
             side_channel: SideChannel::new(workload, setup.node_ids)
                 .map(|monitor| Guarded::new(Box::new(monitor))),
+            stale_answers: StaleAnswers::default(),
             stats: StatsFold::default(),
             options: options.clone(),
         }
@@ -87,6 +91,7 @@ impl RunChecks {
     /// Something happened.
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
+        self.stale_answers.on_event(event);
         self.rules.on_event(event);
         if let Some(monitor) = &mut self.side_channel {
             monitor.on_event(event);
@@ -94,16 +99,15 @@ impl RunChecks {
         for check in &mut self.checks {
             check.on_event(event);
         }
-        // What is missing then is not the fault of nodes.
-        let lacks = |problem: &ProblemEvent| problem.problem.def().judge == Judge::Unsupported;
-        if problems::problem_in(event).is_some_and(|(_, problem)| lacks(problem)) {
-            self.interrupted();
-        }
     }
 
-    /// Whether a check is already sure of a violation.
+    /// Whether a check is already sure of a violation. Whether Maelstrom passes a run is known only
+    /// at its end.
     #[must_use]
     pub fn is_violated(&self) -> bool {
+        if self.options.lenient && maelstrom::has_workload(&self.options) {
+            return false;
+        }
         self.checks.iter().any(Guarded::is_violated)
             || self.rules.is_violated()
             || self.side_channel.iter().any(Guarded::is_violated)
@@ -147,8 +151,15 @@ impl RunChecks {
                     Err(unknown) => Some(unknown),
                 }),
         );
+        // The first three are about the wire, where a stale answer explains nothing.
+        for check in &mut checks[3..] {
+            self.stale_answers.explain(check);
+        }
         checks.extend(availability);
         checks.extend(limits::check(&self.options, &stats, &checks));
+        if maelstrom::has_workload(&self.options) {
+            maelstrom::compare(&mut checks, &self.options, &stats);
+        }
         Judgement { checks, stats }
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use checker::Verdict;
 use checker::run::{Anomaly, CheckResult, Findings};
 
 use crate::Event;
@@ -70,7 +69,7 @@ impl ProblemLog {
     pub(super) fn take(&mut self) -> Findings {
         let mut findings = Findings::new();
         for told in self.reported.drain(..) {
-            findings.add(|| told.into_anomaly());
+            findings.note(told.into_anomaly());
         }
         findings
     }
@@ -95,7 +94,7 @@ fn sentence(event: &ProblemEvent) -> String {
     }
 }
 
-pub(super) fn problem_in(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
+fn problem_in(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
     match event {
         Event::Node(node) => match &node.kind {
             NodeEventKind::Problem(problem) => Some((node, problem)),
@@ -112,8 +111,6 @@ pub(super) struct ProblemCheck {
     log: ProblemLog,
     /// How often each kind of note occurred; only kept by `protocol`.
     notes: BTreeMap<Problem, u64>,
-    /// Why nothing can be judged, if so; only kept by `protocol`.
-    lacking: Option<String>,
 }
 
 impl ProblemCheck {
@@ -122,7 +119,6 @@ impl ProblemCheck {
             name,
             log: ProblemLog::new(judge),
             notes: BTreeMap::new(),
-            lacking: None,
         }
     }
 
@@ -155,10 +151,8 @@ impl Monitor for ProblemCheck {
         else {
             return;
         };
-        match problem.problem.def().judge {
-            Judge::Note => *self.notes.entry(problem.problem).or_default() += 1,
-            Judge::Unsupported => _ = self.lacking.get_or_insert_with(|| sentence(problem)),
-            Judge::Protocol | Judge::Crash | Judge::Progress => {}
+        if problem.problem.def().judge == Judge::Note {
+            *self.notes.entry(problem.problem).or_default() += 1;
         }
     }
 
@@ -168,13 +162,6 @@ impl Monitor for ProblemCheck {
 
     fn finish(&mut self) -> CheckResult {
         let mut result = self.log.take().into_result(self.name, &self.otherwise());
-        if let Some(lacking) = self
-            .lacking
-            .take()
-            .filter(|_| result.verdict == Verdict::Valid)
-        {
-            result = CheckResult::unknown(self.name, lacking);
-        }
         for (problem, count) in &self.notes {
             result = result.with_figure(problem.def().name, *count);
         }

@@ -10,6 +10,7 @@ use crate::Event;
 use crate::event::{MessageStep, NodeEventKind};
 use crate::monitor::Monitor;
 use crate::operations::Required;
+use crate::options::RunOptions;
 use crate::problem::Judge;
 use crate::workload::Workload;
 
@@ -58,7 +59,7 @@ struct FinalTally {
 impl Progress {
     const NAME: &str = "progress";
 
-    pub(super) fn new(workload: &Workload) -> Self {
+    pub(super) fn new(workload: &Workload, options: &RunOptions) -> Self {
         Self {
             required: workload.required(),
             problems: ProblemLog::new(Judge::Progress),
@@ -67,7 +68,7 @@ impl Progress {
             invoked: 0,
             by_f: BTreeMap::new(),
             finals: BTreeMap::new(),
-            unanswered: Unanswered::default(),
+            unanswered: Unanswered::new(options),
             any_fault: false,
             between_nodes: 0,
         }

@@ -3,6 +3,7 @@
 use checker::run::{Anomaly, Findings, Operation};
 
 use crate::event::FaultEvent;
+use crate::options::RunOptions;
 
 /// After a fault ended, nodes may take so long to find each other again before a request that
 /// is not answered counts against them.
@@ -18,6 +19,14 @@ pub(super) struct Unanswered {
 }
 
 impl Unanswered {
+    /// Services that may fail are a fault that is always active.
+    pub(super) fn new(options: &RunOptions) -> Self {
+        Self {
+            active_faults: u32::from(options.service_failure > 0.0),
+            ..Self::default()
+        }
+    }
+
     pub(super) fn on_fault(&mut self, fault: &FaultEvent) {
         if fault.begins {
             self.active_faults += 1;

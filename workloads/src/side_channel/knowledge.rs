@@ -7,7 +7,8 @@ use rustc_hash::FxHashMap;
 /// By node: the number of its requests that can be known.
 type Clock = Arc<Vec<usize>>;
 
-/// The clocks of all nodes, and last that of all clients together. A message takes O(nodes).
+/// The clocks of all nodes, then that of all clients together, then those of the keys of services.
+/// A message takes O(nodes).
 pub(super) struct Knowledge {
     clocks: Vec<Clock>,
     /// By message: the clock of its writer. A dropped message keeps it, because a copy may come.
@@ -20,6 +21,12 @@ impl Knowledge {
             clocks: (0..=nodes).map(|_| Arc::new(vec![0; nodes])).collect(),
             in_flight: FxHashMap::default(),
         }
+    }
+
+    /// Adds a participant that knows nothing, and returns its number.
+    pub(super) fn add(&mut self) -> usize {
+        self.clocks.push(Arc::new(vec![0; self.clocks[0].len()]));
+        self.clocks.len() - 1
     }
 
     pub(super) fn of(&self, node: usize) -> &[usize] {

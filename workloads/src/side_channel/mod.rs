@@ -3,7 +3,8 @@
 //!
 //! A message is taken to carry all that its writer knew (happened-before: Lamport, 1978), and a
 //! node to forget nothing, even in a crash. So a program that shows only what it was told is never
-//! accused, however it encodes or forwards that.
+//! accused, however it encodes or forwards that. Each key of a service is a participant of its own,
+//! because a read of one key tells nothing of another.
 
 mod flows;
 mod knowledge;
@@ -13,6 +14,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use protocol::Service;
 use rustc_hash::FxHashMap;
 
 use crate::event::{Event, MessageEvent, MessageStep};
@@ -49,6 +51,9 @@ pub(crate) struct SideChannel {
     flows: BTreeMap<&'static str, Flow>,
     nodes: Vec<String>,
     numbers: FxHashMap<String, usize>,
+    /// The numbers of the keys of services, and that of the key whose request is being answered.
+    keys: FxHashMap<(Service, String), usize>,
+    served: usize,
     knowledge: Knowledge,
     /// By node. A request counts as known there from its invocation on.
     requests: Vec<Vec<Request>>,
@@ -79,6 +84,8 @@ impl SideChannel {
             flows: flows(workload).filter(|_| nodes.len() > 1)?,
             nodes: nodes.to_vec(),
             numbers: nodes.iter().cloned().zip(0..).collect(),
+            keys: FxHashMap::default(),
+            served: nodes.len(),
             knowledge: Knowledge::new(nodes.len()),
             requests: nodes.iter().map(|_| Vec::new()).collect(),
             origins: FxHashMap::default(),
@@ -101,16 +108,26 @@ impl SideChannel {
     }
 
     fn on_message(&mut self, message: &MessageEvent) {
-        let (writer, receiver) = (self.number(message.writer()), self.number(&message.dest));
-        match message.step {
-            MessageStep::Send if writer == self.nodes.len() => {}
-            MessageStep::Send if receiver == self.nodes.len() => {
+        let clients = self.nodes.len();
+        let writer = match Service::at(message.writer()) {
+            Some(_) => self.served,
+            None => self.number(message.writer()),
+        };
+        let receiver = self.number(&message.dest);
+        match (message.step, Service::at(&message.dest)) {
+            (MessageStep::Send, _) if writer == clients => {}
+            (MessageStep::Send, None) if receiver == clients => {
                 self.knowledge.tell(writer, receiver);
-                self.answer = Some((message.id, writer));
+                self.answer = (writer < clients).then_some((message.id, writer));
             }
-            MessageStep::Send => self.knowledge.send(message.id, writer),
-            MessageStep::Deliver => self.knowledge.deliver(message.id, receiver),
-            MessageStep::Drop => {}
+            (MessageStep::Send, _) => self.knowledge.send(message.id, writer),
+            (MessageStep::Deliver, Some(service)) => {
+                let key = self.keys.entry((service, message.key()));
+                self.served = *key.or_insert_with(|| self.knowledge.add());
+                self.knowledge.deliver(message.id, self.served);
+            }
+            (MessageStep::Deliver, None) => self.knowledge.deliver(message.id, receiver),
+            (MessageStep::Drop, _) => {}
         }
     }
 

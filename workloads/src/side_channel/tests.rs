@@ -160,3 +160,34 @@ fn a_program_that_makes_values_up_proves_nothing() {
     monitor.on_invoke(&invocation("add", 1, json!(4711)));
     assert!(monitor.objects("read", 0, json!([4710, 4711])) && !monitor.is_violated());
 }
+
+#[test]
+fn a_service_carries_knowledge_key_by_key() {
+    for service in Service::ALL {
+        let mut monitor = monitor("g-set");
+        monitor.on_invoke(&invocation("add", 1, json!(4711)));
+        let mut ids = 0..;
+        let mut ask = |node: &str, key: Value| {
+            let body = serde_json::value::to_raw_value(&json!({ "key": key })).unwrap();
+            for (src, dest) in [(node, service.name()), (service.name(), node)] {
+                let id = ids.next().unwrap();
+                for step in [MessageStep::Send, MessageStep::Deliver] {
+                    monitor.on_event(&Event::Message(MessageEvent {
+                        time_ns: 0,
+                        id,
+                        step,
+                        src: src.into(),
+                        dest: dest.into(),
+                        between_nodes: true,
+                        body: Arc::from(body.clone()),
+                        why: None,
+                    }));
+                }
+            }
+            monitor.objects("read", 0, json!([4711]))
+        };
+        let asked = [("n0", "x"), ("n1", "x"), ("n0", "y"), ("n0", "x")];
+        let found = asked.map(|(node, key)| ask(node, key.into()));
+        assert_eq!(found, [true, true, true, false], "{service:?}");
+    }
+}

@@ -136,6 +136,15 @@ impl Case {
         self.nodes.iter().position(|node| message["dest"] == **node)
     }
 
+    /// Whether a line of the input has this `src`.
+    #[must_use]
+    pub fn has_input_from(&self, src: &str) -> bool {
+        let is_from = |line: &String| {
+            serde_json::from_str::<Value>(line).is_ok_and(|message| message["src"] == src)
+        };
+        self.input.iter().any(is_from)
+    }
+
     /// How long the case may take with its pauses, in milliseconds.
     #[must_use]
     pub fn limit_ms(&self) -> u64 {

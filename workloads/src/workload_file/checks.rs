@@ -8,7 +8,7 @@ use crate::options::unknown;
 use crate::rules::{Rule, allowed};
 use crate::toml_file::{At, TomlFile, prose};
 use crate::workload::{CheckDef, Guaranteed, Judge};
-use crate::{anti_entropy, echo, lww_kv, unique_ids, vector_kv};
+use crate::{anti_entropy, echo, lin_tso, lww_kv, unique_ids, vector_kv};
 
 /// The checks that runs of every workload can have.
 pub(super) const COMMON: [&str; 6] = [
@@ -63,6 +63,7 @@ fn add_named(file: &mut TomlFile<'_>, written: &WorkloadFile, checks: &mut Vec<C
     let monitors = [
         echo::MONITORS,
         unique_ids::MONITORS,
+        lin_tso::MONITORS,
         lww_kv::MONITORS,
         vector_kv::MONITORS,
         anti_entropy::MONITORS,

@@ -1,0 +1,104 @@
+//! Where Maelstrom passes what fails here: for the sentence that says so, and for `--lenient`.
+//!
+//! Its rules are applied to the same run, and only after one of our checks has failed.
+
+mod histories;
+#[cfg(test)]
+mod tests;
+
+use checker::recorded::History;
+use checker::run::CheckResult;
+use checker::{Guarantee, ModelKind, Settings, Verdict};
+
+use crate::options::RunOptions;
+use crate::run_checks::Stats;
+use crate::side_channel::SIDE_CHANNEL;
+
+/// The workloads that Maelstrom has.
+const WORKLOADS: [&str; 10] = [
+    "broadcast",
+    "echo",
+    "g-counter",
+    "g-set",
+    "kafka",
+    "lin-kv",
+    "pn-counter",
+    "txn-list-append",
+    "txn-rw-register",
+    "unique-ids",
+];
+
+/// The figure of a failed check that Maelstrom would pass: a clause that says why.
+pub(crate) const PASSES: &str = "maelstrom_passes";
+
+/// Whether a run is of one of Maelstrom's workloads.
+pub(crate) fn has_workload(options: &RunOptions) -> bool {
+    options.workload_text.is_none() && WORKLOADS.contains(&options.workload.as_str())
+}
+
+/// Why Maelstrom passes a history that breaks its guarantee, if it does.
+pub(crate) fn passes_history(
+    guarantee: Guarantee,
+    settings: &Settings,
+    history: &History,
+) -> Option<&'static str> {
+    match guarantee.model {
+        ModelKind::GSet => histories::set_full(history)
+            .then_some("it only looks for each element in the last read of all nodes together"),
+        ModelKind::Counter => histories::final_sums(history)
+            .then_some("it only judges final reads, and takes every error for a timeout"),
+        ModelKind::Kv => histories::without_null_reads(guarantee, settings, history)
+            .then_some("it ignores reads that answer null or error 20"),
+        _ => None,
+    }
+}
+
+/// Why Maelstrom passes a run in which this check has failed, if it does.
+fn passes(check: &CheckResult, options: &RunOptions, stats: &Stats) -> Option<String> {
+    let has_only = |kinds: &[&str]| {
+        let mut anomalies = check.anomalies.iter();
+        anomalies.all(|anomaly| kinds.contains(&anomaly.kind.as_str()))
+    };
+    // Its check `stats` wants one success of each function; `echo` wants nothing else.
+    let may_time_out = options.workload != "echo" && stats.by_f.values().all(|f| f.ok > 0);
+    let unreadable = [
+        "missing-in-reply-to",
+        "bad-in-reply-to",
+        "reply-to-nobody",
+        "malformed-reply",
+    ];
+    let why = match check.name.as_str() {
+        "protocol" if has_only(&unreadable) => "it takes an answer that does not fit for none",
+        "progress" if may_time_out && has_only(&["no-answer", "stuck"]) => {
+            "one answer to each kind of request is enough there"
+        }
+        SIDE_CHANNEL => "its nodes may share files",
+        "committed-offsets" => "its clients never use committed offsets",
+        _ => check.figures.get(PASSES)?.as_str()?,
+    };
+    Some(why.to_owned())
+}
+
+/// Marks the failed checks that Maelstrom would pass. They pass with `--lenient`; otherwise, if
+/// nothing else has failed, their summaries say that this is stricter.
+pub(crate) fn compare(checks: &mut [CheckResult], options: &RunOptions, stats: &Stats) {
+    let failed = checks.iter_mut().filter(|c| c.verdict == Verdict::Invalid);
+    let failed: Vec<_> = failed
+        .map(|check| (passes(check, options, stats), check))
+        .collect();
+    let passes_all = failed.iter().all(|(why, _)| why.is_some());
+    for (why, check) in failed {
+        let Some(why) = why else { continue };
+        if options.lenient {
+            check.summary = format!(
+                "Passes by --lenient, as in Maelstrom: {why}. Without it: {}",
+                check.summary
+            );
+            (check.verdict, check.anomalies) = (Verdict::Valid, Vec::new());
+        } else if passes_all {
+            check.summary +=
+                &format!(" Maelstrom would pass this, because {why}; --lenient judges as it does.");
+        }
+        check.figures.insert(PASSES.to_owned(), why.into());
+    }
+}
