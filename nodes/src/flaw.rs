@@ -39,6 +39,16 @@ pub(crate) enum Flaw {
     // Proxies of services.
     AsksLwwKv,
     DropsWrites,
+    // raft
+    VotesTwice,
+    QuorumOffByOne,
+    ForgetsTerm,
+    AppliesTwice,
+    VoteIgnoresLog,
+    ReadsWithoutBarrier,
+    AcceptsStaleLeader,
+    SkipsPrevLogTerm,
+    CommitsPreviousTerm,
     // lww-kv
     FirstArrivalStays,
     LastArrivalWins,

@@ -31,6 +31,7 @@ pub mod options;
 mod pattern;
 pub mod problem;
 pub mod quorum_kv;
+mod raft;
 pub mod random;
 mod recorder;
 mod registry;

@@ -24,6 +24,7 @@ files! {
     "g-counter",
     "pn-counter",
     "lin-kv",
+    "raft",
     "lww-kv",
     "vector-kv",
     "anti-entropy",

@@ -41,8 +41,14 @@ fn fault_sets(node_count: usize) -> Vec<Vec<Fault>> {
 }
 
 fn passes(node: &str) {
-    let mut runs = 0;
-    for node_count in [1, 2, 3, 5] {
+    // The rules of Raft need messages, so one node is tested as lin-kv. Of two nodes under all
+    // faults no majority is left.
+    let node_counts: &[usize] = match node {
+        "raft" => &[3, 5],
+        "lin-kv" => &[1, 4],
+        _ => &[1, 2, 3, 5],
+    };
+    for &node_count in node_counts {
         for faults in fault_sets(node_count) {
             for seed in 0..4 {
                 let judgement = run(node, None, seed, options(node, node_count, &faults));
@@ -51,11 +57,9 @@ fn passes(node: &str) {
                     complaints.is_empty(),
                     "{node}, {node_count} nodes, {faults:?}, seed {seed}: {complaints:#?}"
                 );
-                runs += 1;
             }
         }
     }
-    assert_eq!(runs, (5 + 3 * 12) * 4);
 }
 
 fn is_caught(node: &str) {
@@ -102,6 +106,7 @@ zoo! {
     g_counter = "g-counter",
     pn_counter = "pn-counter",
     lin_kv = "lin-kv",
+    raft = "raft",
     lww_kv = "lww-kv",
     vector_kv = "vector-kv",
     anti_entropy = "anti-entropy",

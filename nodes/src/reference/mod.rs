@@ -7,6 +7,7 @@ mod g_counter;
 mod lww_kv;
 mod primary;
 mod proxy;
+mod raft;
 mod siblings;
 mod timestamp;
 mod unique_ids;
@@ -62,8 +63,13 @@ pub const NODES: &[NodeDef] = &[
     },
     NodeDef {
         name: "lin-kv",
-        title: "A linearizable key-value store with one primary",
-        new: |flaws| Box::new(primary::Primary::new(flaws, Kv::new(flaws))),
+        title: "A linearizable key-value store, replicated by Raft",
+        new: |flaws| Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
+    },
+    NodeDef {
+        name: "raft",
+        title: "The same as lin-kv, with the bugs of Raft",
+        new: |flaws| Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
     },
     NodeDef {
         name: "lww-kv",

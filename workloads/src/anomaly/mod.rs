@@ -3,6 +3,7 @@
 //! What is wrong on the wire is described in [`crate::problem`].
 
 mod cluster;
+mod raft;
 mod recorded;
 
 pub use cluster::OF_CLUSTERS;
@@ -21,7 +22,11 @@ pub struct AnomalyDef {
 
 /// All anomalies, by subject.
 pub fn all() -> impl Iterator<Item = &'static AnomalyDef> {
-    ANOMALIES.iter().chain(RECORDED).chain(OF_CLUSTERS)
+    ANOMALIES
+        .iter()
+        .chain(raft::OF_RAFT)
+        .chain(RECORDED)
+        .chain(OF_CLUSTERS)
 }
 
 /// All anomalies that checks find in the histories of runs, by subject.

@@ -53,28 +53,28 @@ struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
 /// The fields of a body, not yet parsed.
 #[derive(Default)]
-pub(super) struct RawFields<'a>(Vec<(Text<'a>, &'a RawValue)>);
+pub(crate) struct RawFields<'a>(Vec<(Text<'a>, &'a RawValue)>);
 
 impl<'a> RawFields<'a> {
     /// A body that is no object has none.
-    pub(super) fn of(body: &'a RawValue) -> Self {
+    pub(crate) fn of(body: &'a RawValue) -> Self {
         let mut json = serde_json::Deserializer::from_str(body.get());
         json.deserialize_map(Self(Vec::with_capacity(8)))
             .unwrap_or_default()
     }
 
-    pub(super) fn get(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&'a str> {
         Some(self.0.iter().rfind(|(other, _)| other.0 == name)?.1.get())
     }
 
     /// The `type`; empty if it is no text.
-    pub(super) fn kind(&self) -> Cow<'a, str> {
+    pub(crate) fn kind(&self) -> Cow<'a, str> {
         let kind = serde_json::from_str::<Text<'a>>(self.get("type").unwrap_or("\"\""));
         kind.map(|kind| kind.0).unwrap_or_default()
     }
 
     /// A `msg_id` or an `in_reply_to`. Between nodes they may be anything, which is then hashed.
-    pub(super) fn id(&self, name: &str) -> Option<u64> {
+    pub(crate) fn id(&self, name: &str) -> Option<u64> {
         let text = self.get(name)?;
         let spelt_otherwise = || number::whole(&serde_json::from_str(text).ok()?);
         let id = text.parse().ok().or_else(spelt_otherwise);

@@ -18,12 +18,15 @@ mod monitor;
 mod precedence;
 mod property;
 mod read;
+mod recent;
 mod response;
 mod rule;
 #[cfg(test)]
 mod tests;
 mod values;
 
+pub(crate) use message::RawFields;
 pub(crate) use monitor::RulesMonitor;
 pub(crate) use read::{WrittenRule, allowed};
+pub(crate) use recent::Recent;
 pub(crate) use rule::Rule;

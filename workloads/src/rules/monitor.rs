@@ -4,13 +4,11 @@
 //! that patterns name are built, and each such rule looks into its table.
 
 use std::collections::BTreeSet;
-use std::hash::Hash;
 use std::sync::Arc;
 
 use checker::EventKind;
 use checker::run::{CheckResult, Findings};
 use protocol::RawValue;
-use rustc_hash::FxHashMap;
 
 use super::bounds::{Allowed, AtMost};
 use super::context::Context;
@@ -19,6 +17,7 @@ use super::index::Index;
 use super::message::{Fields, Message, Participant, RawFields, Sent};
 use super::precedence::Precedence;
 use super::property::{Groups, Property, Tally};
+use super::recent::Recent;
 use super::response::Response;
 use super::rule::{MessagePattern, Rule, Verb};
 use super::values::{Lamport, One, Rises};
@@ -27,8 +26,6 @@ use crate::monitor::Monitor;
 
 /// Maximum number of message types that are listed where a rule was not tested.
 const MAX_TYPES: usize = 20;
-/// Minimum number of requests, and of lost messages, that are remembered.
-const REMEMBERED: usize = 1 << 20;
 
 /// See the module.
 pub(crate) struct RulesMonitor {
@@ -54,18 +51,6 @@ struct InFlight {
     is_awaited: bool,
 }
 
-/// A hash table in two generations, which forgets the older one when the newer one is full.
-struct Recent<K, V>([FxHashMap<K, V>; 2]);
-
-impl<K: Hash + Eq, V> Recent<K, V> {
-    fn insert(&mut self, key: K, value: V) {
-        if self.0[0].len() == REMEMBERED {
-            self.0[1] = std::mem::take(&mut self.0[0]);
-        }
-        self.0[0].insert(key, value);
-    }
-}
-
 fn property(verb: Verb) -> Box<dyn Property> {
     match verb {
         Verb::One(name) => Box::new(One(name, Groups::default())),
@@ -74,7 +59,7 @@ fn property(verb: Verb) -> Box<dyn Property> {
             strictly,
             last: Groups::default(),
         }),
-        Verb::Lamport(name) => Box::new(Lamport(name, FxHashMap::default())),
+        Verb::Lamport(name) => Box::new(Lamport(name, Default::default())),
         Verb::AtMost { most, sum } => Box::new(AtMost {
             most,
             sum,
@@ -103,8 +88,8 @@ impl RulesMonitor {
             rules: states.collect(),
             index: Index::of(&rules.iter().map(|(_, rule)| *rule).collect::<Vec<_>>()),
             context: Context::new(nodes),
-            in_flight: Recent(Default::default()),
-            requests: Recent(Default::default()),
+            in_flight: Recent::default(),
+            requests: Recent::default(),
             types: BTreeSet::new(),
             is_cut_short: false,
         }
@@ -157,17 +142,12 @@ impl RulesMonitor {
     }
 
     fn on_deliver(&mut self, event: &MessageEvent) {
-        let first = self
-            .in_flight
-            .0
-            .iter_mut()
-            .find_map(|all| all.remove(&event.id));
         let Some(InFlight {
             mut sent,
             clocks: [delivered, read],
             msg_id,
             is_awaited,
-        }) = first
+        }) = self.in_flight.remove(&event.id)
         else {
             return;
         };
@@ -207,7 +187,7 @@ impl RulesMonitor {
         let key = raw
             .id("in_reply_to")
             .map(|id| (self.link(sent.dest, sent.src), id));
-        let request = key.and_then(|key| self.requests.0.iter().find_map(|all| all.get(&key)));
+        let request = key.and_then(|key| self.requests.get(&key));
         sent.request = request.map(|(id, _)| *id);
         let (src, dest) = (&*event.src, &*event.dest);
         let envelope = interest.envelope.iter().map(|name| match *name {

@@ -58,7 +58,11 @@ pub(super) fn of_operations(
 }
 
 /// Adds the monitors that `[check.NAME]` names, and renames the checks of models.
-fn add_named(file: &mut TomlFile<'_>, written: &WorkloadFile, checks: &mut Vec<CheckDef>) {
+pub(super) fn add_named(
+    file: &mut TomlFile<'_>,
+    written: &WorkloadFile,
+    checks: &mut Vec<CheckDef>,
+) {
     let models: Vec<(&str, usize)> = checks.iter().map(|check| check.name).zip(0..).collect();
     let monitors = [
         echo::MONITORS,
@@ -67,6 +71,7 @@ fn add_named(file: &mut TomlFile<'_>, written: &WorkloadFile, checks: &mut Vec<C
         lww_kv::MONITORS,
         vector_kv::MONITORS,
         anti_entropy::MONITORS,
+        crate::raft::MONITORS,
     ];
     for (name, check) in file.in_order("check", &written.check) {
         let at = &mut file.at(&format!("check.{name}"));

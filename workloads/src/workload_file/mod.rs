@@ -53,7 +53,10 @@ pub(crate) fn read(name: &str, text: &str, find: Find<'_>) -> Result<Workload, F
             .extends
             .as_ref()
             .and_then(|base| extended(file, base, find));
-        let mut workload = base.cloned().unwrap_or_else(|| own(file, name, &written));
+        let mut workload = match base {
+            Some(base) => extension(file, base, &written),
+            None => own(file, name, &written),
+        };
         workload.name = prose(name);
         workload.text = text.to_owned().leak();
         workload.title = head.title.as_deref().map_or(workload.title, prose);
@@ -91,7 +94,7 @@ fn extended(file: &mut TomlFile<'_>, base: &str, find: Find<'_>) -> Option<&'sta
     let fixed = [
         "model", "level", "initial", "permits", "init", "setup", "clients",
     ];
-    for (table, keys) in [("", &["op", "draw", "check"][..]), ("workload", &fixed)] {
+    for (table, keys) in [("", &["op", "draw"][..]), ("workload", &fixed)] {
         for key in keys {
             if file.at(table).has(key) {
                 let error = format!(
@@ -105,6 +108,17 @@ fn extended(file: &mut TomlFile<'_>, base: &str, find: Find<'_>) -> Option<&'sta
     find(base)
         .map_err(|error| file.at("workload").error("extends", error))
         .ok()
+}
+
+/// A workload with the monitors of a file that extends it. They come first, because they find the
+/// causes of what its checks find. A file that lists bugs has a program of its own.
+fn extension(file: &mut TomlFile<'_>, base: &Workload, written: &WorkloadFile) -> Workload {
+    let mut workload = base.clone();
+    let mut monitors = Vec::new();
+    checks::add_named(file, written, &mut monitors);
+    workload.checks.splice(..0, monitors);
+    workload.bugs.retain(|_| written.bug.is_empty());
+    workload
 }
 
 /// The operations and guarantees of a file that extends nothing.
