@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "a process has a clock")]
 
 use std::fs::File;
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, BufRead, Write};
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -152,9 +153,9 @@ fn wall_ns() -> u64 {
     wall.map_or(0, |d| d.as_nanos() as u64)
 }
 
-/// A seed that differs from process to process.
+/// A seed from the kernel's random numbers, which in virtual time follow from the seed of the run.
 fn entropy() -> u64 {
-    wall_ns() ^ (u64::from(std::process::id()) << 40)
+    RandomState::new().hash_one(())
 }
 
 /// Reads once, and empties the input's buffer. Returns the lines that are complete, and whether

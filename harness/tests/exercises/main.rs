@@ -91,6 +91,16 @@ fn the_tutorial_is_true() {
     desk.follow("tutorial.md");
 }
 
+/// Its last program is a Raft of its own, which passes with as many seeds as `SEEDS` says.
+#[test]
+fn the_tutorial_of_raft_is_true() {
+    let Some(desk) = Desk::new() else { return };
+    desk.follow("tutorial-raft.md");
+    let args = "-w raft --time-limit 8 --nemesis-interval 1 --timeout 1000 \
+                --nemesis partition,kill,duplicate,reorder --bin python3 -- raft.py";
+    assert_eq!(complaints(&desk, args), [""; 0]);
+}
+
 #[test]
 fn rules_of_an_item_stay_with_its_runs() {
     let Some(desk) = Desk::new() else { return };

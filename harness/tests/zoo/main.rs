@@ -5,6 +5,8 @@
 
 mod maelstrom;
 mod processes;
+mod raft_model;
+mod raft_rules;
 #[path = "../exact/skip.rs"]
 mod skip;
 mod trial;

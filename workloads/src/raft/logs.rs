@@ -21,10 +21,23 @@ struct Entry {
 struct Node {
     /// The newest term of an `append_entries` that has reached it.
     leader_term: Option<i64>,
-    /// The last entry that it has acknowledged, in the newest term in which it has.
-    acknowledged: Option<(i64, Position, Witness)>,
+    /// The newest term in which it has acknowledged or sent entries, and the last of them.
+    held: Option<(i64, Position, Witness)>,
+    /// Whether it was killed since.
+    was_killed: bool,
     /// Whether it was sent a snapshot, which changes its log in ways that are not followed.
     has_snapshot: bool,
+}
+
+impl Node {
+    fn holds(&mut self, act: &Act<'_>, last: Position) {
+        if self
+            .held
+            .is_none_or(|old| (old.0, old.1) < (act.term, last))
+        {
+            (self.held, self.was_killed) = (Some((act.term, last, act.witness)), false);
+        }
+    }
 }
 
 pub(super) struct Logs {
@@ -41,6 +54,13 @@ impl Logs {
             entries: FxHashMap::default(),
             offered: FxHashMap::default(),
         }
+    }
+
+    /// A leader may send entries before it stores them; a follower stores them before its reply.
+    pub(super) fn killed(&mut self, node: usize) {
+        let node = &mut self.nodes[node];
+        node.held.take_if(|(.., [request, reply])| request == reply);
+        node.was_killed = true;
     }
 
     pub(super) fn gets_snapshot(&mut self, node: usize) {
@@ -76,6 +96,9 @@ impl Logs {
             };
             let text = format!("{} sends {entry} {difference}", act.name());
             return Err(Breach::new("log-mismatch", text).after([first.witness]));
+        }
+        if let Some(last) = request.entries.last() {
+            self.nodes[act.node].holds(act, *last);
         }
         Ok(())
     }
@@ -115,13 +138,7 @@ impl Logs {
             );
             return Err(self.with_rival(act.node, base, text, all));
         }
-        let new = (act.term, request.last(), act.witness);
-        if node
-            .acknowledged
-            .is_none_or(|old| (old.0, old.1) < (new.0, new.1))
-        {
-            node.acknowledged = Some(new);
-        }
+        node.holds(act, request.last());
         Ok(())
     }
 
@@ -142,7 +159,7 @@ impl Logs {
     /// A node votes for a log that ends with `last`, which must be as up to date as its own.
     pub(super) fn votes(&self, act: &Act<'_>, candidate: usize, last: Position) -> Judged {
         let node = &self.nodes[act.node];
-        let Some((term, own, witness)) = node.acknowledged else {
+        let Some((term, own, witness)) = node.held else {
             return Ok(());
         };
         let is_known = !node.has_snapshot && !self.has_heard_after(act.node, term);
@@ -150,7 +167,11 @@ impl Logs {
             return Ok(());
         }
         let (name, other, term) = (act.name(), &act.names[candidate], act.term);
-        let end = format!("ends with {last}, but {name} had acknowledged {own}");
+        let when = match node.was_killed {
+            true => " before it was killed",
+            false => "",
+        };
+        let end = format!("ends with {last}, although {name} had {own}{when}");
         let breach = match candidate == act.node {
             true => Breach::new(
                 "forgotten-entry",

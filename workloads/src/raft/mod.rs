@@ -6,14 +6,14 @@
 //!
 //! - `message`, `calls`: the four messages, and which request a reply answers.
 //! - `elections`, `logs`, `commits`: the rules.
+//!
+//! Its tests are in the zoo: a right Raft in every interleaving, and broken ones.
 
 mod calls;
 mod commits;
 mod elections;
 mod logs;
 mod message;
-#[cfg(test)]
-mod tests;
 
 use checker::run::{Anomaly, CheckResult};
 use rustc_hash::FxHashMap;
@@ -109,6 +109,15 @@ impl RaftMonitor {
             was_sent: [false; 4],
             end: None,
         }
+    }
+
+    /// A type that the verdict rests on and that no node has sent.
+    fn missing_type(&self) -> Option<&'static str> {
+        let count = match &self.end {
+            Some(Ok(anomaly)) if !anomaly.kind.ends_with("commit") => 2,
+            _ => TYPES.len(),
+        };
+        (0..count).find(|i| !self.was_sent[*i]).map(|i| TYPES[i])
     }
 
     /// The error is a field that cannot be read.
@@ -243,6 +252,7 @@ impl Monitor for RaftMonitor {
             Event::Node(event) if matches!(event.kind, NodeEventKind::Killed) => {
                 if let Some(node) = number(&event.node) {
                     self.elections.killed(node);
+                    self.logs.killed(node);
                 }
             }
             _ => {}
@@ -250,15 +260,15 @@ impl Monitor for RaftMonitor {
     }
 
     fn is_violated(&self) -> bool {
-        matches!(self.end, Some(Ok(_))) && self.was_sent == [true; 4]
+        matches!(self.end, Some(Ok(_))) && self.missing_type().is_none()
     }
 
     fn finish(&mut self) -> CheckResult {
         let (terms, entries) = (self.elections.term_count(), self.commits.count());
-        let missing = TYPES.iter().zip(self.was_sent).find(|(_, sent)| !sent);
+        let missing = self.missing_type();
         let result = match (self.end.take(), missing) {
             (Some(Err(doubt)), _) => CheckResult::unknown(NAME, doubt),
-            (_, Some((kind, _))) => CheckResult::unknown(
+            (_, Some(kind)) => CheckResult::unknown(
                 NAME,
                 format!("Not tested: no node sent {kind}; see `splitbrain explain raft`."),
             ),
