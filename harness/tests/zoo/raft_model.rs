@@ -152,7 +152,8 @@ impl Model {
 
     fn deliver(&mut self) {
         if let Some(mut message) = take(&mut self.random, &mut self.network) {
-            let [src, dest] = [&message.src, &message.dest].map(|id| id[1..].parse().expect("n0"));
+            let [src, dest]: [usize; 2] =
+                [&message.src, &message.dest].map(|id| id[1..].parse().expect("n0"));
             let body = serde_json::from_str(message.body.get()).expect("JSON");
             self.nodes[dest].inbox.push((src, body));
             message.step = MessageStep::Deliver;

@@ -160,7 +160,7 @@ impl Node for Broadcast {
             }
             "read" => {
                 if self.flaws.has(Flaw::InventsElement) {
-                    self.seen.insert(Element(json!(-1)));
+                    self.seen.insert(json!(-1).into());
                 }
                 let all: Vec<&Element> = self.seen.iter().chain(&self.repeated).collect();
                 let field = if self.is_set { "value" } else { "messages" };
