@@ -1,13 +1,16 @@
 //! What whole runs cost: operations a second, start-up, memory.
 //!
 //! Measures the `splitbrain` binary from outside, beside a baseline of the same run: a line sent to
-//! `cat` and back, one at a time, without any harness. `cargo bench -p harness --bench end_to_end`.
+//! `cat` and back, one at a time, without any harness. `cargo bench -p harness --bench end_to_end`;
+//! with `-- echo`, `routing`, `journals` or `nodes` only that part.
 
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,
     reason = "measures and prints"
 )]
+
+mod scale;
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -19,11 +22,36 @@ use serde_json::Value;
 const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
 
 fn main() {
-    let scratch = tempfile::tempdir().expect("a directory");
+    let args: Vec<String> = std::env::args()
+        .skip(1)
+        .filter(|arg| arg != "--bench")
+        .collect();
+    let number = |text: &String| text.parse().expect("a number");
+    match &args[..] {
+        [role, count, hops] if role == "relay" => scale::relay(number(count), number(hops)),
+        [role, workload] if role == "thousand" => scale::thousand(workload),
+        wanted => {
+            let scratch = tempfile::tempdir().expect("a directory");
+            let parts: [(_, fn(&Path)); 4] = [
+                ("echo", echoes),
+                ("routing", scale::routing),
+                ("journals", scale::journals),
+                ("nodes", |_| scale::nodes()),
+            ];
+            for (name, part) in parts {
+                if wanted.is_empty() || wanted.iter().any(|word| word == name) {
+                    part(scratch.path());
+                }
+            }
+        }
+    }
+}
+
+fn echoes(scratch: &Path) {
     let baseline = ping_pong_per_s(20_000);
     println!("baseline: {baseline:.0} lines/s to `cat` and back, one at a time\n");
     for (nodes, clients) in [(1, 25), (25, 25), (5, 100)] {
-        let verdict = echo(scratch.path(), nodes, clients, 5.0);
+        let verdict = echo(scratch, nodes, clients, 5.0);
         let ops = verdict["stats"]["ops"]["ok"].as_f64().expect("a number");
         let per_s = ops / 5.0;
         println!(
@@ -34,13 +62,13 @@ fn main() {
     }
     println!(
         "\nstart to first message: median {:.0} ms of 11",
-        first_message_ms(scratch.path(), 11)
+        first_message_ms(scratch, 11)
     );
     println!(
         "start to verdict on 100 operations: median {:.1} ms of 41",
-        verdict_ms(scratch.path(), 41)
+        verdict_ms(scratch, 41)
     );
-    let (messages, peak_mb) = memory(scratch.path());
+    let (messages, peak_mb) = memory(scratch);
     println!("memory: {peak_mb:.0} MB at most for a run of {messages} messages");
 }
 
@@ -167,39 +195,38 @@ fn first_message_ms(scratch: &Path, runs: usize) -> f64 {
 fn memory(scratch: &Path) -> (u64, f64) {
     let mut seconds = 20.0;
     loop {
-        let mut child = command(scratch, 5, 100, seconds)
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("splitbrain");
-        let peak_kb = watch_peak_kb(child.id());
-        let mut text = String::new();
-        std::io::Read::read_to_string(&mut child.stdout.take().expect("piped"), &mut text)
-            .expect("read");
-        child.wait().expect("it ends");
-        let verdict: Value = serde_json::from_str(&text).expect("a verdict");
+        let (verdict, peak_mb) = verdict_and_peak_mb(&mut command(scratch, 5, 100, seconds));
         let messages = verdict["stats"]["messages"]["all"]
             .as_u64()
             .expect("a number");
         if messages >= 1_000_000 {
-            return (messages, peak_kb as f64 / 1024.0);
+            return (messages, peak_mb);
         }
         seconds *= 1.1 * 1_000_000.0 / messages as f64;
     }
 }
 
-/// Follows `VmHWM` of a process until it ends or closes its stdout.
-fn watch_peak_kb(pid: u32) -> u64 {
-    let mut peak_kb = 0;
-    while let Ok(status) = std::fs::read_to_string(format!("/proc/{pid}/status")) {
-        let line = status.lines().find_map(|l| l.strip_prefix("VmHWM:"));
-        let kb = line.and_then(|l| l.trim().trim_end_matches(" kB").parse().ok());
-        let Some(kb) = kb else { break };
-        peak_kb = peak_kb.max(kb);
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "a sampling interval of a benchmark"
-        )]
-        std::thread::sleep(std::time::Duration::from_millis(50));
+/// Runs `splitbrain test`, and follows its memory until it ends.
+fn verdict_and_peak_mb(command: &mut Command) -> (Value, f64) {
+    let child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("splitbrain");
+    let pid = child.id();
+    let output = std::thread::spawn(|| child.wait_with_output().expect("it ends"));
+    let mut most_kb = 0;
+    while let Some(kb) = peak_kb(pid) {
+        most_kb = most_kb.max(kb);
+        std::thread::sleep(std::time::Duration::from_millis(10));
     }
-    peak_kb
+    let verdict = serde_json::from_slice(&output.join().expect("its output").stdout);
+    (verdict.expect("a verdict"), most_kb as f64 / 1024.0)
+}
+
+/// `VmHWM` of a process that has not ended.
+fn peak_kb(pid: u32) -> Option<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    let line = status.lines().find_map(|l| l.strip_prefix("VmHWM:"))?;
+    line.trim().trim_end_matches(" kB").parse().ok()
 }

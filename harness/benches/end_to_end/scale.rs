@@ -1,0 +1,113 @@
+//! Many messages and many nodes. This program is also the node that makes the messages.
+
+use std::io::{BufRead, BufReader, BufWriter, Write};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use harness::run::simulate;
+use serde_json::{Value, json};
+use workloads::RunOptions;
+use workloads::options::Fault;
+use workloads::random::Seed;
+
+use super::{BIN, peak_kb, verdict_and_peak_mb};
+
+/// Messages a second between nodes that pass 2,500 of them on without end, in real time.
+pub(super) fn routing(scratch: &Path) {
+    for (latency, flag) in [("no", "--latency 0"), ("the default", "")] {
+        let flags = format!("--time real --time-limit 5 --rate 5 --recovery 0 {flag}");
+        let (verdict, _) = relay_run(scratch, &flags, "100 1000000000");
+        let messages = verdict["stats"]["messages"]["servers"].as_f64();
+        let wall_s = verdict["stats"]["wall_s"].as_f64().expect("a number");
+        let per_s = messages.expect("a number") / wall_s;
+        println!("routing with {latency} latency: {per_s:.0} messages/s between 5 nodes");
+    }
+}
+
+/// Peak memory of the harness, with its page, when many messages are lost.
+pub(super) fn journals(scratch: &Path) {
+    for seconds in [50, 250] {
+        let flags = format!(
+            "--time-limit {seconds} --rate 10 --latency 5 --loss 0.3 --nemesis partition,duplicate"
+        );
+        let (verdict, peak_mb) = relay_run(scratch, &flags, "1000 4");
+        let [sent, lost] = ["servers", "dropped"].map(|name| &verdict["stats"]["messages"][name]);
+        println!("journal of {sent} messages between nodes, {lost} lost: {peak_mb:.0} MB at most");
+    }
+}
+
+fn relay_run(scratch: &Path, flags: &str, relay: &str) -> (Value, f64) {
+    let mut command = Command::new(BIN);
+    command
+        .current_dir(scratch)
+        .args("test -w g-set --node-count 5 --seed 1 --format json --bin".split(' '))
+        .arg(std::env::current_exe().expect("this program"))
+        .args(format!("{flags} -- relay {relay}").split_whitespace());
+    verdict_and_peak_mb(&mut command)
+}
+
+/// A node of a ring: each request of a client starts `count` messages, which make `hops` hops.
+pub(super) fn relay(count: u64, hops: u64) {
+    let mut input = BufReader::with_capacity(1 << 16, std::io::stdin());
+    let mut output = BufWriter::with_capacity(1 << 16, std::io::stdout());
+    let (mut line, mut head) = (String::new(), String::new());
+    while input.read_line(&mut line).expect("read") > 0 {
+        let (mut count, mut hops) = (count, hops);
+        if let Some((_, rest)) = line.split_once("\"hops\":") {
+            let left = rest.split('}').next().and_then(|left| left.parse().ok());
+            (count, hops) = (1, left.expect("a number"));
+        } else {
+            let message: Value = serde_json::from_str(&line).expect("a message");
+            let (id, asked) = (&message["dest"], &message["body"]);
+            if let Some(ids) = asked["node_ids"].as_array() {
+                let next = ids.iter().cycle().skip_while(|other| *other != id).nth(1);
+                let next = next.expect("a node");
+                head = format!(r#"{{"src":{id},"dest":{next},"body":{{"type":"relay","hops":"#);
+                count = 0;
+            }
+            let kind = format!("{}_ok", asked["type"].as_str().expect("a type"));
+            let body = json!({"type": kind, "in_reply_to": asked["msg_id"], "value": []});
+            let reply = json!({"src": id, "dest": message["src"], "body": body});
+            writeln!(output, "{reply}").expect("written");
+        }
+        for _ in 0..count * u64::from(hops > 0) {
+            writeln!(output, "{head}{}}}}}", hops - 1).expect("written");
+        }
+        if input.buffer().is_empty() {
+            output.flush().expect("written");
+        }
+        line.clear();
+    }
+}
+
+/// A thousand reference nodes in one process; each workload in another, for its peak of memory.
+pub(super) fn nodes() {
+    for workload in ["unique-ids", "broadcast", "g-set"] {
+        let status = Command::new(std::env::current_exe().expect("this program"))
+            .args(["thousand", workload])
+            .stdin(Stdio::null())
+            .status();
+        assert!(status.is_ok_and(|status| status.success()));
+    }
+}
+
+pub(super) fn thousand(workload: &str) {
+    let options = RunOptions {
+        workload: workload.to_owned(),
+        node_count: 1_000,
+        rate: 10.0,
+        time_limit: 10.0,
+        nemesis: vec![Fault::Partition],
+        ..RunOptions::default()
+    };
+    let begun = Instant::now();
+    let judgement = simulate(workload, None, Seed(1), options, &mut |_| {}).expect("a run");
+    let verdict = checker::Verdict::merge(judgement.checks.iter().map(|check| check.verdict));
+    println!(
+        "1,000 nodes of {workload}: {verdict}, {} messages, {:.1} s, {} MB at most",
+        judgement.stats.messages.all,
+        begun.elapsed().as_secs_f64(),
+        peak_kb(std::process::id()).unwrap_or(0) / 1024
+    );
+}
