@@ -3,7 +3,7 @@
 //! Time jumps from event to event. Handling a line takes a node a microsecond, so that events have
 //! an order in time and an endless exchange of messages cannot stop the clock.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use nodes::{Instance, Outputs, Setup};
@@ -39,6 +39,7 @@ pub fn run(
         node,
         bug,
         inputs: VecDeque::new(),
+        deadlines: BTreeSet::new(),
     };
     let core = Core::new(plan, workload, limits);
     let mut driver = Driver::begin(core, simulation, sink);
@@ -63,6 +64,8 @@ struct Host {
     paused: bool,
     seed: u64,
     starts: u64,
+    /// Its entry in [`Simulation::deadlines`].
+    due_ns: Option<TimeNs>,
 }
 
 impl Host {
@@ -75,6 +78,7 @@ impl Host {
             paused: false,
             seed,
             starts: 0,
+            due_ns: None,
         }
     }
 
@@ -100,13 +104,15 @@ struct Simulation<'a> {
     node: &'a str,
     bug: Option<&'a str>,
     inputs: VecDeque<Owned>,
+    /// The next timer of each node that has one.
+    deadlines: BTreeSet<(TimeNs, usize)>,
 }
 
 impl Driver<'_, Simulation<'_>> {
     /// Advances the clock to the next deadline, and runs the timers of nodes. Returns false if
     /// there is no deadline.
     fn jump(&mut self) -> bool {
-        let nodes_ns = self.hosts.hosts.iter().filter_map(Host::deadline_ns).min();
+        let nodes_ns = self.hosts.deadlines.first().map(|(at_ns, _)| *at_ns);
         let Some(at_ns) = nodes_ns.into_iter().chain(self.next_deadline_ns()).min() else {
             return false;
         };
@@ -118,15 +124,24 @@ impl Driver<'_, Simulation<'_>> {
 
 impl Simulation<'_> {
     fn run_timers(&mut self, now_ns: TimeNs) {
-        for index in 0..self.hosts.len() {
-            let host = &mut self.hosts[index];
-            if host.deadline_ns().is_some_and(|d| d <= now_ns)
-                && let Some(instance) = &mut host.instance
-            {
+        let due = self.deadlines.range(..=(now_ns, usize::MAX));
+        for node in due.map(|(_, node)| *node).collect::<BTreeSet<_>>() {
+            let host = &mut self.hosts[node];
+            if let Some(instance) = &mut host.instance {
                 let outputs = instance.on_timer(host.clock.shown_ns(now_ns));
-                self.take(index, &outputs);
+                self.take(node, &outputs);
             }
         }
+    }
+
+    /// Must follow every change of a node. O(log nodes).
+    fn reschedule(&mut self, node: usize) {
+        let host = &mut self.hosts[node];
+        let due_ns = host.deadline_ns();
+        if let Some(old_ns) = std::mem::replace(&mut host.due_ns, due_ns) {
+            self.deadlines.remove(&(old_ns, node));
+        }
+        self.deadlines.extend(due_ns.map(|at_ns| (at_ns, node)));
     }
 
     fn take(&mut self, node: usize, outputs: &Outputs) {
@@ -135,6 +150,7 @@ impl Simulation<'_> {
             .lines()
             .map(|line| Owned::Line(node, Bytes::copy_from_slice(line)));
         self.inputs.extend(lines);
+        self.reschedule(node);
     }
 }
 
@@ -154,6 +170,7 @@ impl Hosts for Simulation<'_> {
         // That it can be built was tried before the run.
         host.instance = nodes::build(self.node, self.bug, setup).ok();
         self.inputs.push_back(Owned::Started(node));
+        self.reschedule(node);
     }
 
     fn send(&mut self, node: usize, line: &[u8], now_ns: TimeNs) -> bool {
@@ -168,14 +185,17 @@ impl Hosts for Simulation<'_> {
 
     fn kill(&mut self, node: usize) {
         self.hosts[node].instance = None;
+        self.reschedule(node);
     }
 
     fn pause(&mut self, node: usize) {
         self.hosts[node].paused = true;
+        self.reschedule(node);
     }
 
     fn resume(&mut self, node: usize) {
         self.hosts[node].paused = false;
+        self.reschedule(node);
     }
 
     fn skew(&mut self, node: usize, change: ClockChange, now_ns: TimeNs) {
@@ -184,5 +204,6 @@ impl Hosts for Simulation<'_> {
         if let Some(instance) = &mut host.instance {
             instance.set_wall_offset_ns(host.clock.wall_offset_ns());
         }
+        self.reschedule(node);
     }
 }

@@ -1,5 +1,7 @@
 //! What viewers show.
 
+use std::collections::BTreeMap;
+
 use checker::EventKind;
 use serde::Serialize;
 
@@ -10,6 +12,8 @@ use crate::run_dir::JournalEvent;
 pub struct Trace {
     /// Nodes first, then clients and services as they appear.
     pub(crate) names: Vec<String>,
+    /// The positions in `names`, while the journal is read.
+    pub(crate) numbers: BTreeMap<String, usize>,
     pub(crate) node_count: usize,
     /// By id.
     pub(crate) messages: Vec<Message>,

@@ -5,8 +5,8 @@ use std::io::Read;
 use std::path::Path;
 
 use checker::EventKind;
-use checker::run::HistoryLine;
 use serde::Deserialize;
+use serde_json::value::RawValue;
 
 use super::model::{Fault, Finding, Message, Op, Step, Trace};
 use crate::document::VerdictDocument;
@@ -30,6 +30,23 @@ pub enum Extent {
     Page,
     /// What other viewers can.
     Export,
+}
+
+/// What is shown of a line of the history. Values stay text: a read may have thousands of elements.
+#[derive(Deserialize)]
+struct OpLine<'a> {
+    index: u64,
+    time: u64,
+    process: u64,
+    #[serde(rename = "type")]
+    kind: EventKind,
+    f: String,
+    #[serde(borrow)]
+    key: Option<&'a RawValue>,
+    #[serde(borrow)]
+    value: &'a RawValue,
+    node: Option<String>,
+    message: Option<u64>,
 }
 
 /// The messages that are kept: those near the evidence, the beginning and the end.
@@ -116,7 +133,7 @@ impl Trace {
         if let Ok(mut history) = dir.read_history() {
             let mut pending = BTreeMap::new();
             while let Some(text) = history.next_line()? {
-                if let Ok(line) = serde_json::from_slice::<HistoryLine>(text) {
+                if let Ok(line) = serde_json::from_slice::<OpLine>(text) {
                     trace.take_op(line, &mut pending, &windows);
                 }
             }
@@ -140,13 +157,14 @@ impl Trace {
 
     fn number(&mut self, name: Option<&str>) -> usize {
         let name = name.unwrap_or_default();
-        self.names
-            .iter()
-            .position(|known| known == name)
-            .unwrap_or_else(|| {
-                self.names.push(name.to_owned());
-                self.names.len() - 1
-            })
+        if self.numbers.is_empty() {
+            self.numbers.extend(self.names.iter().cloned().zip(0..));
+        }
+        self.numbers.get(name).copied().unwrap_or_else(|| {
+            self.numbers.insert(name.to_owned(), self.names.len());
+            self.names.push(name.to_owned());
+            self.names.len() - 1
+        })
     }
 
     pub(super) fn take(&mut self, line: &JournalLine<'_>, body_bytes: usize) -> Option<()> {
@@ -203,19 +221,13 @@ impl Trace {
         Some(())
     }
 
-    fn take_op(
-        &mut self,
-        line: HistoryLine,
-        pending: &mut BTreeMap<u64, usize>,
-        windows: &Windows,
-    ) {
-        let shown =
-            |value: &serde_json::Value| shorten_bytes(value.to_string().as_bytes(), VALUE_CHARS);
+    fn take_op(&mut self, line: OpLine<'_>, pending: &mut BTreeMap<u64, usize>, windows: &Windows) {
+        let shown = |value: &RawValue| shorten_bytes(value.get().as_bytes(), VALUE_CHARS);
         if line.kind != EventKind::Invoke {
             if let Some(op) = pending.remove(&line.process).map(|at| &mut self.ops[at]) {
                 op.end = Some((line.index + 1, line.kind));
                 (op.times_ns[1], op.messages[1], op.values[1]) =
-                    (line.time, line.message, shown(&line.value));
+                    (line.time, line.message, shown(line.value));
             }
         } else if line.message.is_none_or(|id| windows.has(id)) {
             pending.insert(line.process, self.ops.len());
@@ -224,9 +236,9 @@ impl Trace {
                 times_ns: [line.time; 2],
                 messages: [line.message, None],
                 process: format!("{} at {}", line.process, line.node.unwrap_or_default()),
-                key: line.key.as_ref().map(shown).unwrap_or_default(),
+                key: line.key.map(shown).unwrap_or_default(),
                 f: line.f,
-                values: [shown(&line.value), String::new()],
+                values: [shown(line.value), String::new()],
                 ..Op::default()
             });
         }

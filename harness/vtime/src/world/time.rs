@@ -177,14 +177,14 @@ impl World {
     /// What the clock page adds to the process's time, for each clock.
     pub(super) fn page_bases(&self, id: ThreadId) -> [u64; 12] {
         let local_ns = self.process_of(id).local_ns;
-        std::array::from_fn(|clock| {
-            let clock = i32::try_from(clock).unwrap_or(0);
-            // Processor time differs by more whenever the world's clock moves; the page leaves it
-            // to the system call.
-            match Kind::of(clock) {
-                Kind::Cpu => 0,
-                Kind::Wall | Kind::Monotonic => self.shown_ns(id, clock).wrapping_sub(local_ns),
-            }
+        let [wall, monotonic] = [libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC]
+            .map(|clock| self.shown_ns(id, clock).wrapping_sub(local_ns));
+        // Processor time differs by more whenever the world's clock moves; the page leaves it to
+        // the system call.
+        std::array::from_fn(|clock| match Kind::of(i32::try_from(clock).unwrap_or(0)) {
+            Kind::Wall => wall,
+            Kind::Monotonic => monotonic,
+            Kind::Cpu => 0,
         })
     }
 }
