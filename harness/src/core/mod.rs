@@ -9,6 +9,7 @@
 //! - `clients`: one outstanding request each, time-outs, answers.
 //! - `router`: one queue per directed link, latency, and what faults do to messages.
 //! - `services`: `lin-kv` and the others, which nodes can ask.
+//! - `links`: the table of links, and the faults that are active on them.
 //! - `nemesis`: begins and ends the planned faults.
 //! - `phases`: boot, main, recovery, final reads.
 //! - `recorder`: numbers messages and operations and emits events.
@@ -21,6 +22,7 @@ mod advice;
 mod clients;
 mod endless;
 mod lines;
+mod links;
 mod nemesis;
 mod nodes;
 mod phases;

@@ -6,7 +6,7 @@ use workloads::event::NodeEventKind;
 
 use super::phases::Phase;
 use super::{Core, Output, Timer};
-use crate::plan::{ClockChange, FaultAction, LinkEffect};
+use crate::plan::{ClockChange, FaultAction};
 
 /// Which planned faults are active, by index.
 #[derive(Debug, Default)]
@@ -36,7 +36,9 @@ impl Core<'_> {
         self.nemesis.active.insert(index);
         self.record_fault(fault, true);
         match &fault.action {
-            FaultAction::Links { .. } => self.refresh_links(),
+            FaultAction::Links { links, effect } => {
+                self.router.links.disturb(index, links, *effect)
+            }
             FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.kill_node(n)),
             FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.pause_node(n)),
             FaultAction::Skew { nodes, change } => self.skew_nodes(nodes, *change),
@@ -51,7 +53,7 @@ impl Core<'_> {
         let fault = &plan.faults[index];
         self.record_fault(fault, false);
         match &fault.action {
-            FaultAction::Links { .. } => self.refresh_links(),
+            FaultAction::Links { .. } => self.router.links.heal(index),
             FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.restart_node(n)),
             FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.resume_node(n)),
             FaultAction::Skew { nodes, .. } => self.skew_nodes(nodes, ClockChange::default()),
@@ -62,22 +64,6 @@ impl Core<'_> {
     pub(super) fn heal_everything(&mut self) {
         for index in self.nemesis.active.clone() {
             self.fault_ends(index);
-        }
-    }
-
-    /// Recomputes what the active faults do to each link.
-    fn refresh_links(&mut self) {
-        let n = self.nodes.len();
-        let mut effects = vec![LinkEffect::default(); n * n];
-        for &index in &self.nemesis.active {
-            if let FaultAction::Links { links, effect } = &self.plan.faults[index].action {
-                for &(from, to) in links {
-                    effects[from * n + to] = effects[from * n + to].and(*effect);
-                }
-            }
-        }
-        for (link, effect) in effects.into_iter().enumerate() {
-            self.router.set_effect(link / n, link % n, effect);
         }
     }
 

@@ -10,9 +10,10 @@ use workloads::event::MessageStep;
 use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::Stream;
 
+use super::links::Links;
 use super::recorder::Message;
 use super::{Core, MS, Output, TimeNs, Timer};
-use crate::plan::{LinkEffect, Plan};
+use crate::plan::Plan;
 
 /// Maximum number of bytes in all queues together; beyond that messages are lost, so that a
 /// storm cannot exhaust memory.
@@ -32,7 +33,7 @@ pub(super) struct Router {
     nodes: usize,
     /// Number of places that links connect: the nodes, and then the services.
     places: usize,
-    links: Vec<Link>,
+    pub(super) links: Links<Link>,
     /// Whether every message arrives at once unless a fault says otherwise, so that nothing need
     /// be drawn for it.
     plain: bool,
@@ -74,13 +75,11 @@ impl Latency {
 }
 
 /// One directed link.
-struct Link {
+#[derive(Default)]
+pub(super) struct Link {
     queue: BinaryHeap<Reverse<Queued>>,
     /// When the last message arrives, were it not for faults.
     last_ns: TimeNs,
-    /// What the faults that are active now do to it together.
-    effect: LinkEffect,
-    random: Stream,
 }
 
 /// A message with the time of its arrival; ordered by time, then by sending.
@@ -124,17 +123,10 @@ impl Router {
         let options = &plan.options;
         let nodes = plan.node_ids.iter().map(String::as_str);
         let ids: Vec<&str> = nodes.chain(Service::ALL.map(Service::name)).collect();
-        let label = |from: usize, to: usize| format!("link/{}>{}", ids[from], ids[to]);
-        let link = |i: usize| Link {
-            queue: BinaryHeap::new(),
-            last_ns: 0,
-            effect: LinkEffect::default(),
-            random: plan.seed.stream(&label(i / ids.len(), i % ids.len())),
-        };
         Self {
             nodes: plan.node_ids.len(),
             places: ids.len(),
-            links: (0..ids.len() * ids.len()).map(link).collect(),
+            links: Links::new(plan.seed, ids.into_iter().map(str::to_owned).collect()),
             plain: options.latency == Some(0.0)
                 && options.loss == 0.0
                 && options.duplicate == 0.0
@@ -146,11 +138,6 @@ impl Router {
             on_their_way: 0,
             sequence: 0,
         }
-    }
-
-    /// Sets what the active faults do to a link.
-    pub(super) fn set_effect(&mut self, from: usize, to: usize, effect: LinkEffect) {
-        self.links[from * self.places + to].effect = effect;
     }
 
     /// The place of a service among the ends of links.
@@ -169,8 +156,7 @@ impl Router {
             true => latency.service_mean_ms,
             false => latency.mean_ms,
         };
-        let link = &mut self.links[link];
-        let random = &mut link.random;
+        let (link, random) = self.links.at(link);
         let mut draws = Draws {
             lost: random.unit(),
             duplicated: random.unit(),
@@ -192,7 +178,7 @@ impl Router {
 
     /// All messages that are on their way.
     pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
-        let queues = self.links.iter().flat_map(|link| &link.queue);
+        let queues = self.links.used().flat_map(|link| &link.queue);
         queues.map(|Reverse(queued)| &queued.message)
     }
 
@@ -201,7 +187,7 @@ impl Router {
         self.on_their_way += usize::from(!is_late && !self.is_of_service(link));
         self.sequence += 1;
         let sequence = self.sequence;
-        self.links[link].queue.push(Reverse(Queued {
+        self.links.at(link).0.queue.push(Reverse(Queued {
             at_ns,
             sequence,
             is_late,
@@ -210,7 +196,7 @@ impl Router {
     }
 
     fn pop_due(&mut self, link: usize, now_ns: TimeNs) -> Option<Message> {
-        let queue = &mut self.links[link].queue;
+        let queue = &mut self.links.at(link).0.queue;
         if queue.peek()?.0.at_ns > now_ns {
             return None;
         }
@@ -252,7 +238,7 @@ impl Core<'_> {
             self.enqueue(link, draws.latency_ns[0], 0, message.clone());
             return;
         }
-        let effect = self.router.links[link].effect;
+        let effect = self.router.links.effect(link);
         let share = |percent: u64| percent as f64 / 100.0;
         if draws.lost < self.router.loss.max(share(effect.loss_percent)) {
             self.record_drop(message, "lost");
@@ -285,7 +271,7 @@ impl Core<'_> {
             return;
         }
         let at_ns = self.now_ns + latency_ns + held_back_ns;
-        if at_ns == self.now_ns && self.router.links[link].queue.is_empty() {
+        if at_ns == self.now_ns && self.router.links.at(link).0.queue.is_empty() {
             self.arrive(link, &message);
             return;
         }
@@ -304,7 +290,7 @@ impl Core<'_> {
     /// A message is at the end of its link: it gets through unless the link is cut now or its
     /// receiver is not there.
     fn arrive(&mut self, link: usize, message: &Message) {
-        if self.router.links[link].effect.cut {
+        if self.router.links.effect(link).cut {
             let why = format!("the link {} > {} is cut", message.src, message.dest);
             self.record_drop(message, why);
             return;

@@ -7,6 +7,7 @@ mod maelstrom;
 mod processes;
 mod raft_model;
 mod raft_rules;
+mod scale;
 #[path = "../exact/skip.rs"]
 mod skip;
 mod trial;

@@ -8,7 +8,7 @@ use nodes::NODES;
 use serde_json::Value;
 use workloads::Bug;
 use workloads::RunOptions;
-use workloads::options::Fault;
+use workloads::options::{Fault, Topology};
 
 use super::skip;
 use super::trial::{SEEDS, options};
@@ -66,6 +66,7 @@ fn flags(options: &RunOptions) -> Vec<String> {
         format!("--latency-dist={}", options.latency_dist),
         format!("--nemesis-interval={}", options.nemesis_interval),
         format!("--timeout={}", options.timeout),
+        format!("--topology={}", options.topology),
     ];
     flags.extend((!nemesis.is_empty()).then(|| format!("--nemesis={}", nemesis.join(","))));
     flags
@@ -147,4 +148,15 @@ fn kinds(document: &Value) -> Vec<String> {
         .flat_map(|check| check["anomalies"].as_array().into_iter().flatten())
         .filter_map(|anomaly| anomaly["type"].as_str().map(str::to_owned))
         .collect()
+}
+
+#[test]
+fn twenty_five_processes_get_the_largest_topology() {
+    let options = RunOptions {
+        topology: Topology::Total,
+        time_limit: 1.0,
+        ..options("broadcast", 25, &[Fault::Partition])
+    };
+    let document = run(None, 25, &options);
+    assert_eq!(document["verdict"], "valid", "{}", document["summary"]);
 }

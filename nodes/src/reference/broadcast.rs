@@ -10,7 +10,7 @@ use crate::outbox::Outbox;
 use crate::zoo::{Flaw, Flaws};
 use crate::{Context, Failure, Handled, Message, Node};
 
-/// Time to wait for a topology before a full mesh is assumed.
+/// Time to wait for a topology before the node chooses its own.
 const TOPOLOGY_TIMEOUT_NS: u64 = 1_000_000_000;
 const NO_TOPOLOGY: &str = "no-topology";
 /// Number of nodes from which a star replaces the topology that is suggested: its paths are too long
@@ -87,8 +87,15 @@ impl Broadcast {
     }
 }
 
-/// The topology in which all nodes are neighbours.
-fn full_mesh(ctx: &Context) -> Topology {
+fn is_large(ctx: &Context) -> bool {
+    ctx.peers().count() + 1 >= STAR_FROM
+}
+
+/// The topology where none is suggested: all nodes are neighbours, unless they are many.
+fn own_topology(ctx: &Context) -> Topology {
+    if is_large(ctx) {
+        return star(ctx);
+    }
     let ids = || ctx.peers().chain([ctx.node_id()]);
     let others = |id: &str| {
         ids()
@@ -133,7 +140,7 @@ impl Node for Broadcast {
 
     fn start(&mut self, ctx: &mut Context) {
         match self.is_set {
-            true => self.set_topology(ctx, full_mesh(ctx)),
+            true => self.set_topology(ctx, own_topology(ctx)),
             false => ctx.set_timer(NO_TOPOLOGY, TOPOLOGY_TIMEOUT_NS),
         }
     }
@@ -141,10 +148,10 @@ impl Node for Broadcast {
     fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
         match &*message.kind {
             "topology" => {
-                let Neighbours { mut topology } = message.body()?;
-                if topology.len() >= STAR_FROM {
-                    topology = star(ctx);
-                }
+                let topology = match is_large(ctx) {
+                    true => star(ctx),
+                    false => message.body::<Neighbours>()?.topology,
+                };
                 self.set_topology(ctx, topology);
                 ctx.reply(message, "topology_ok", ());
             }
@@ -191,7 +198,7 @@ impl Node for Broadcast {
 
     fn timer(&mut self, ctx: &mut Context, name: &'static str) {
         if name == NO_TOPOLOGY {
-            self.set_topology(ctx, full_mesh(ctx));
+            self.set_topology(ctx, own_topology(ctx));
         }
         self.flush(ctx);
     }

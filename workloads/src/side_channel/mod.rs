@@ -127,7 +127,7 @@ impl SideChannel {
                 self.knowledge.deliver(message.id, self.served);
             }
             (MessageStep::Deliver, None) => self.knowledge.deliver(message.id, receiver),
-            (MessageStep::Drop, _) => {}
+            (MessageStep::Drop, _) => self.knowledge.lose(message.id),
         }
     }
 
