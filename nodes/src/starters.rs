@@ -3,6 +3,9 @@
 //! A starter answers `init` and rejects everything else with error 10. Comments list the requests
 //! of the workload at the place for their handlers. The files are templates in `nodes/starters/`; a
 //! line with `{{rpcs}}` is replaced by that list.
+//!
+//! [`LABRPC`] is no empty node but an adapter: it makes a node of a Raft that was written for the
+//! Go package `labrpc`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -20,6 +23,7 @@ pub struct Language {
     pub build: Option<&'static str>,
     /// The file to be edited, first, and all others.
     files: &'static [Template],
+    readme: &'static str,
 }
 
 #[derive(Debug)]
@@ -56,6 +60,7 @@ pub const LANGUAGES: &[Language] = &[
         bin: "./node.py",
         build: None,
         files: &[template!("python", "node.py", true)],
+        readme: README,
     },
     Language {
         name: "go",
@@ -66,6 +71,7 @@ pub const LANGUAGES: &[Language] = &[
             template!("go", "main.go", false),
             template!("go", "go.mod", false),
         ],
+        readme: README,
     },
     Language {
         name: "javascript",
@@ -73,6 +79,7 @@ pub const LANGUAGES: &[Language] = &[
         bin: "./node.mjs",
         build: None,
         files: &[template!("javascript", "node.mjs", true)],
+        readme: README,
     },
     Language {
         name: "rust",
@@ -83,17 +90,44 @@ pub const LANGUAGES: &[Language] = &[
             template!("rust", "src/main.rs", false),
             template!("rust", "Cargo.toml", false),
         ],
+        readme: README,
     },
 ];
 
+/// The adapter for Rafts of the course MIT 6.5840, formerly 6.824. See `docs/labrpc.md`.
+pub const LABRPC: Language = Language {
+    name: "labrpc",
+    aliases: &["6.5840", "6.824"],
+    bin: "./node",
+    build: Some("./build.sh DIR_OF_RAFT_GO"),
+    files: &[
+        template!("labrpc", "build.sh", true),
+        template!("labrpc", "go.mod", false),
+        template!("labrpc", "main.go", false),
+        template!("labrpc", "store.go", false),
+        template!("labrpc", "labgob/labgob.go", false),
+        template!("labrpc", "labrpc/call.go", false),
+        template!("labrpc", "labrpc/figure2.go", false),
+        template!("labrpc", "labrpc/network.go", false),
+        template!("labrpc", "labrpc/show.go", false),
+        template!("labrpc", "raftapi/raftapi.go", false),
+        template!("labrpc", "tester1/annotation.go", false),
+        template!("labrpc", "tester1/persister.go", false),
+    ],
+    readme: include_str!("../starters/labrpc/README.md"),
+};
+
 const README: &str = include_str!("../starters/README.md");
+
+/// Everything that can be written: the languages and the adapter.
+pub fn all() -> impl Iterator<Item = &'static Language> + Clone {
+    LANGUAGES.iter().chain([&LABRPC])
+}
 
 /// The language with this name or alias.
 #[must_use]
 pub fn language(name: &str) -> Option<&'static Language> {
-    LANGUAGES
-        .iter()
-        .find(|language| language.name == name || language.aliases.contains(&name))
+    all().find(|language| language.name == name || language.aliases.contains(&name))
 }
 
 /// Writes a starter into a directory, which is created if necessary, and returns the files.
@@ -109,7 +143,7 @@ pub fn write(
 ) -> io::Result<Vec<PathBuf>> {
     let readme = Template {
         path: "README.md",
-        text: README,
+        text: language.readme,
         executable: false,
     };
     let files: Vec<&Template> = language.files.iter().chain([&readme]).collect();

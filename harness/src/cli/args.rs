@@ -95,7 +95,7 @@ pub(crate) enum Command {
     },
     /// Write a starter node that answers `init` and nothing else.
     New {
-        /// python, go, javascript or rust.
+        /// python, go, javascript or rust; or labrpc, the adapter for a raft.go of MIT 6.5840.
         language: String,
         /// The workload that it will be for: one of `splitbrain list workloads`, or a file.
         workload: String,

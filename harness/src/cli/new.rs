@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nodes::starters::{self, LANGUAGES, Task};
+use nodes::starters::{self, Task};
 use results::Exit;
 use workloads::options::unknown;
 
@@ -16,8 +16,7 @@ pub(super) fn run(
     dir: Option<&Path>,
     output: &Output,
 ) -> Result<Exit, Failure> {
-    let names = LANGUAGES
-        .iter()
+    let names = starters::all()
         .flat_map(|l| std::iter::once(&l.name).chain(l.aliases))
         .copied();
     let language = starters::language(language)

@@ -5,6 +5,7 @@
 //! that nothing which leaks from the machine into a program goes unnoticed. `make exact` repeats
 //! them a thousand times in all.
 
+mod labrpc;
 mod programs;
 mod repeat;
 mod run;
