@@ -36,7 +36,7 @@ struct Appended {
 #[derive(Default)]
 pub(super) struct Leader {
     followers: BTreeMap<String, Follower>,
-    /// The commands that it has appended and not yet applied, so that a retry is not appended again.
+    /// The commands that it has appended and not yet applied; a retry is not appended again.
     pub(super) proposed: BTreeSet<OpId>,
     /// The number of reads so far.
     pub(super) round: u64,
