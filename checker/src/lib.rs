@@ -151,7 +151,7 @@ pub use canonical::{canonical, integer};
 pub use delta_debug::delta_debug;
 pub use event_kind::EventKind;
 pub use judge::{Guarantee, Judgement, ModelKind, Online, Settings};
-pub use levels::Level;
+pub use levels::{Isolation, Level};
 pub use model::Model;
 pub use recorded::{History, read};
 pub use timed::{NEVER, Timed, rank};

@@ -49,6 +49,23 @@ pub(crate) enum Flaw {
     AcceptsStaleLeader,
     SkipsPrevLogTerm,
     CommitsPreviousTerm,
+    // kafka
+    IgnoresCommits,
+    ListsLogEnd,
+    PollsBehind,
+    PollsEverything,
+    HidesLast,
+    OneLog,
+    OffsetIsMessage,
+    /// Also transactions.
+    AbortsTooLate,
+    // txn-list-append
+    BuffersAppends,
+    SharesLists,
+    // txn-rw-register
+    FirstWriteStays,
+    MissingIsZero,
+    AnswersReadsOnly,
     // lww-kv
     FirstArrivalStays,
     LastArrivalWins,

@@ -1,5 +1,6 @@
 //! Everything that can be said about a run, by the flags of `test` or the keys of a suite.
 
+mod consistency_models;
 mod range;
 
 use std::borrow::Cow;
@@ -11,6 +12,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
+pub use consistency_models::ConsistencyModels;
 pub use range::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, MOST_SEEDS, OutOfRange};
 
 /// The options of one run. Names, meanings and defaults are those of Maelstrom where it has them.
@@ -45,6 +47,12 @@ pub struct RunOptions {
     pub availability: Option<Availability>,
     /// How many keys are in use at a time, where a workload has keys.
     pub key_count: Option<usize>,
+    /// How often a key is written before a new one replaces it, in logs and transactions.
+    pub max_writes_per_key: u32,
+    /// The most micro-operations in a transaction.
+    pub max_txn_length: u32,
+    /// The isolation levels that transactions must keep; without it, that of the workload.
+    pub consistency_models: Option<ConsistencyModels>,
     /// The probability that a message between nodes is lost.
     pub loss: f64,
     /// The probability that a message between nodes arrives twice.
@@ -92,6 +100,9 @@ impl Default for RunOptions {
             topology: Topology::Grid,
             availability: None,
             key_count: None,
+            max_writes_per_key: 16,
+            max_txn_length: 4,
+            consistency_models: None,
             loss: 0.0,
             duplicate: 0.0,
             service_failure: 0.0,

@@ -69,6 +69,13 @@ impl Workload {
         self.operations.ops.iter().any(|op| op.exchange.is_http())
     }
 
+    /// Whether its operations are transactions.
+    #[must_use]
+    pub fn is_transactional(&self) -> bool {
+        let mut models = self.operations.models().into_iter();
+        models.any(checker::ModelKind::is_transactional)
+    }
+
     /// Its first guarantee of linearizability.
     #[must_use]
     pub fn linearizable(&self) -> Option<&Guaranteed> {

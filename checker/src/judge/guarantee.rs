@@ -3,8 +3,8 @@
 use super::outcome::{Judgement, UnsupportedOp};
 use super::replicated::set::Conflict;
 use super::replicated::{by_key, counter, grow_set, register, set};
-use super::{ModelKind, Settings, level_report};
-use crate::levels::Level;
+use super::{ModelKind, Settings, level_report, transactions};
+use crate::levels::{Isolation, Level};
 use crate::recorded::{History, Val};
 use crate::search::Budget;
 use crate::words::listed;
@@ -12,6 +12,16 @@ use crate::words::listed;
 /// Maximum number of steps to find out whether copies have converged, which is asked again and
 /// again.
 const CONVERGENCE_STEPS: u64 = 10_000_000;
+
+/// The levels of transactions. Linearizable ones are strict serializable.
+const OF_TRANSACTIONS: [Level; Isolation::ALL.len() + 1] = {
+    let (mut all, mut at) = ([Level::Linearizable; Isolation::ALL.len() + 1], 0);
+    while at < Isolation::ALL.len() {
+        all[at] = Level::Isolation(Isolation::ALL[at]);
+        at += 1;
+    }
+    all
+};
 
 /// A data type at a level of consistency: "a set, eventually consistent".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,6 +38,7 @@ impl Guarantee {
     pub fn levels(model: ModelKind) -> &'static [Level] {
         match model {
             model if model.has_levels() => &Level::ALL,
+            model if model.is_transactional() => &OF_TRANSACTIONS,
             ModelKind::GSet
             | ModelKind::Counter
             | ModelKind::Set
@@ -69,7 +80,10 @@ impl Guarantee {
         let registers = |part: &History| register::judge(part, self.model, settings.initial);
         let has_final_reads = || history.origins.iter().any(|origin| origin.is_final);
         let judgement = match (self.model, self.level) {
-            (model, Level::Linearizable) => model.judge(settings, history, budget)?,
+            (model, Level::Isolation(level)) if model.is_transactional() => {
+                transactions::judge(model, level, history)?
+            }
+            (model, Level::Linearizable) => return model.judge(settings, history, budget),
             (ModelKind::Counter, _) => by_key(history, counter::judge)?,
             (ModelKind::GSet, _) => by_key(history, grow_set::judge)?,
             (ModelKind::Set, _) => by_key(history, |part| set::judge(part, Conflict::EitherWins))?,

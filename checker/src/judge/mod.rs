@@ -12,6 +12,7 @@
 //! - `guarantee`: a model at a level of consistency, and the judgement by it.
 //! - `replicated/`: eventual consistency of objects with a copy on every node.
 //! - `level_report`, `registers_by_session`: the consistency levels of registers.
+//! - `transactions/`: histories whose operations have several keys.
 //! - `outcome`: the judgement.
 
 mod by_key;
@@ -37,6 +38,7 @@ mod registers_by_session;
 mod replicated;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod window;
 
 pub use crate::rules::{Kind, Ruling, Witness};

@@ -8,10 +8,11 @@ use super::objects::{
 };
 use super::online::Online;
 use super::outcome::{Judgement, UnsupportedOp};
-use crate::Verdict;
+use super::transactions;
 use crate::model::Discipline;
 use crate::recorded::{History, Val};
 use crate::search::Budget;
+use crate::{Isolation, Verdict};
 
 /// The models that histories can be judged by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -56,6 +57,10 @@ pub enum ModelKind {
     ReentrantMutex,
     /// A semaphore whose permits belong to no process (--permits).
     CountingSemaphore,
+    /// Transactions that append to lists and read them.
+    ListAppend,
+    /// Transactions that write and read registers.
+    RwRegister,
 }
 
 /// What a history does not record.
@@ -84,7 +89,7 @@ impl Default for Settings {
 
 impl ModelKind {
     /// All models.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 22] = [
         Self::Register,
         Self::CasRegister,
         Self::Kv,
@@ -105,6 +110,8 @@ impl ModelKind {
         Self::Deque,
         Self::ReentrantMutex,
         Self::CountingSemaphore,
+        Self::ListAppend,
+        Self::RwRegister,
     ];
 
     /// Whether its histories can be judged by weaker consistency levels, with
@@ -112,6 +119,12 @@ impl ModelKind {
     #[must_use]
     pub fn has_levels(self) -> bool {
         matches!(self, Self::Register | Self::CasRegister | Self::Kv)
+    }
+
+    /// Whether its operations are transactions, which are judged by levels of [`Isolation`].
+    #[must_use]
+    pub fn is_transactional(self) -> bool {
+        matches!(self, Self::ListAppend | Self::RwRegister)
     }
 
     /// The name.
@@ -166,6 +179,11 @@ impl ModelKind {
                 "counting-semaphore",
                 "A semaphore that anybody can release (--permits)",
             ),
+            Self::ListAppend => (
+                "list-append",
+                "Transactions that append to lists and read them",
+            ),
+            Self::RwRegister => ("rw-register", "Transactions that write and read registers"),
         }
     }
 
@@ -192,6 +210,7 @@ impl ModelKind {
             Self::Deque => function.call(Deques::default()),
             Self::ReentrantMutex => function.call(Locks::reentrant()),
             Self::CountingSemaphore => function.call(CountingSemaphores::new(settings.permits)),
+            Self::ListAppend | Self::RwRegister => function.call_transactions(self),
         }
     }
 
@@ -201,7 +220,8 @@ impl ModelKind {
         self.with(settings, NewOnline)
     }
 
-    /// Judges whether a history is linearizable by this model.
+    /// Judges whether a history is linearizable by this model: transactions, whether they are
+    /// strict serializable.
     ///
     /// # Errors
     /// When the model does not support an operation.
@@ -220,11 +240,13 @@ impl ModelKind {
     }
 }
 
-/// A function of any object.
+/// A function of any object, and of transactions, which have none.
 trait WithObject {
     type Output;
 
     fn call<O: Object + Send + 'static>(self, object: O) -> Self::Output;
+
+    fn call_transactions(self, model: ModelKind) -> Self::Output;
 }
 
 struct NewOnline;
@@ -234,6 +256,10 @@ impl WithObject for NewOnline {
 
     fn call<O: Object + Send + 'static>(self, object: O) -> Online {
         Online::of(object)
+    }
+
+    fn call_transactions(self, model: ModelKind) -> Online {
+        Online(Box::new(transactions::Growing::new(model)))
     }
 }
 
@@ -245,6 +271,10 @@ impl WithObject for Linearizable<'_> {
 
     fn call<O: Object + Send + 'static>(self, object: O) -> Self::Output {
         judge(&object, self.0, self.1, self.2)
+    }
+
+    fn call_transactions(self, model: ModelKind) -> Self::Output {
+        transactions::judge(model, Isolation::StrictSerializable, self.0)
     }
 }
 

@@ -55,7 +55,7 @@ const MAX_FINAL_STATES: usize = 8;
 /// assert_eq!(violation.map(|found| found.kind), Some("thin-air-read"));
 /// # Ok::<(), checker::judge::UnsupportedOp>(())
 /// ```
-pub struct Online(Box<dyn Feed + Send>);
+pub struct Online(pub(super) Box<dyn Feed + Send>);
 
 impl Online {
     /// An online checker for such objects.
@@ -89,7 +89,7 @@ impl Online {
 }
 
 /// What [`Online`] needs of a checker, for any kind of object.
-trait Feed {
+pub(super) trait Feed {
     fn advance(&mut self, _: &History, _: &Budget<'_>) -> Result<Option<Violation>, UnsupportedOp>;
     fn settle(&mut self, _: &History, _: &Budget<'_>) -> Option<Violation>;
     fn kept(&self) -> usize;

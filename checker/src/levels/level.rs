@@ -1,6 +1,8 @@
 //! Consistency levels, and which of them imply which others.
 
-/// A consistency level of a store of registers by key.
+use super::Isolation;
+
+/// A consistency level of a store of registers by key, or an isolation level of transactions.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
     /// Every operation has a linearization point between its invocation and its return (Herlihy and
@@ -35,6 +37,8 @@ pub enum Level {
     WritesFollowReads,
     /// When a key is no longer written, all sessions converge to the same value.
     Eventual,
+    /// A level of transactions, which is compared with no level of single operations.
+    Isolation(Isolation),
 }
 
 use Level::{
@@ -43,7 +47,7 @@ use Level::{
 };
 
 impl Level {
-    /// All levels, stronger ones before those that they imply.
+    /// All levels of single operations, stronger ones before those that they imply.
     pub const ALL: [Self; 12] = [
         Linearizable,
         Sequential,
@@ -71,7 +75,10 @@ impl Level {
     /// ```
     #[must_use]
     pub fn implies(self, other: Self) -> bool {
-        self == other || self.implied().contains(&other)
+        match (self, other) {
+            (Self::Isolation(strong), Self::Isolation(weak)) => strong.implies(weak),
+            _ => self == other || self.implied().contains(&other),
+        }
     }
 
     fn implied(self) -> &'static [Self] {
@@ -105,8 +112,13 @@ impl Level {
             // A session may see two concurrent writes in turn, again and again.
             Causal => &[ReadYourWrites, MonotonicWrites, WritesFollowReads],
             Pram => &[ReadYourWrites, MonotonicReads, MonotonicWrites],
-            Regular | ReadYourWrites | MonotonicReads | MonotonicWrites | WritesFollowReads
-            | Eventual => &[],
+            Regular
+            | ReadYourWrites
+            | MonotonicReads
+            | MonotonicWrites
+            | WritesFollowReads
+            | Eventual
+            | Self::Isolation(_) => &[],
         }
     }
 
@@ -126,6 +138,7 @@ impl Level {
             MonotonicWrites => "monotonic-writes",
             WritesFollowReads => "writes-follow-reads",
             Eventual => "eventual",
+            Self::Isolation(level) => level.word(),
         }
     }
 
@@ -156,10 +169,11 @@ impl Level {
             MonotonicWrites => "who sees a write also sees what its writer had written before",
             WritesFollowReads => "who sees a write also sees what its writer had read before",
             Eventual => "once nobody writes any more, all come to find the same value",
+            Self::Isolation(level) => level.meaning(),
         }
     }
 
-    /// The level with this name.
+    /// The level of single operations with this name.
     #[must_use]
     pub fn of(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|level| level.word() == word)

@@ -47,6 +47,7 @@ mod causal;
 mod dependency_graph;
 mod eventual;
 mod input;
+mod isolation;
 mod level;
 mod linearizable;
 mod minimize;
@@ -62,6 +63,7 @@ mod views;
 mod witness;
 
 pub use input::{Access, NotUnique, SessionOp};
+pub use isolation::Isolation;
 pub use level::Level;
 pub(crate) use report::judge_some;
 pub use report::{Report, Standing, Why, judge};

@@ -42,6 +42,14 @@ pub struct OpError {
     pub text: String,
 }
 
+impl OpError {
+    /// Whether its code is that for "timeout" or "temporarily unavailable".
+    #[must_use]
+    pub fn is_temporary(&self) -> bool {
+        matches!(self.code, Some(0 | 11))
+    }
+}
+
 /// The end of an operation.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Completion {
@@ -90,10 +98,8 @@ impl Operation {
     /// Whether the node answered, and not only that it cannot at present.
     #[must_use]
     pub fn is_answered(&self) -> bool {
-        /// The codes for "timeout" and "temporarily unavailable".
-        const TEMPORARY: [i64; 2] = [0, 11];
-        let code = self.completion.error.as_ref().and_then(|error| error.code);
-        let is_temporary = code.is_some_and(|code| TEMPORARY.contains(&code));
+        let error = self.completion.error.as_ref();
+        let is_temporary = error.is_some_and(OpError::is_temporary);
         self.is_ok() || self.completion.message.is_some() && !is_temporary
     }
 

@@ -147,43 +147,6 @@ pub(crate) struct TestArgs {
     /// The node program and where results go.
     #[command(flatten)]
     pub(super) program: ProgramArgs,
-
-    /// Flags that mean nothing to the workloads of this version.
-    #[command(flatten)]
-    pub(super) unused: UnusedArgs,
-}
-
-/// Flags of other workloads, so that a command line that is used for all of them keeps working.
-#[derive(Debug, Args)]
-#[command(next_help_heading = "Without effect on the workloads of this version")]
-pub(crate) struct UnusedArgs {
-    /// For transactions.
-    #[arg(long, value_name = "MODELS")]
-    consistency_models: Option<String>,
-
-    /// For transactions.
-    #[arg(long, value_name = "N")]
-    max_txn_length: Option<u32>,
-
-    /// For transactions and logs.
-    #[arg(long, value_name = "N")]
-    max_writes_per_key: Option<u32>,
-}
-
-impl UnusedArgs {
-    /// The names of those that were given.
-    pub(super) fn given(&self) -> Vec<&'static str> {
-        let given = [
-            ("--consistency-models", self.consistency_models.is_some()),
-            ("--max-txn-length", self.max_txn_length.is_some()),
-            ("--max-writes-per-key", self.max_writes_per_key.is_some()),
-        ];
-        given
-            .into_iter()
-            .filter(|(_, is_given)| *is_given)
-            .map(|(name, _)| name)
-            .collect()
-    }
 }
 
 /// `splitbrain grade`.

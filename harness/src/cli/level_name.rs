@@ -1,6 +1,8 @@
 //! The levels of `check`, as values of its flag.
 
-use checker::levels::Level;
+use std::sync::LazyLock;
+
+use checker::{Isolation, Level};
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
@@ -8,17 +10,14 @@ use clap::builder::PossibleValue;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LevelName(pub(crate) Level);
 
-const COUNT: usize = Level::ALL.len();
-
-static ALL: [LevelName; COUNT] = {
-    let mut all = [LevelName(Level::Linearizable); COUNT];
-    let mut at = 0;
-    while at < COUNT {
-        all[at] = LevelName(Level::ALL[at]);
-        at += 1;
-    }
-    all
-};
+static ALL: LazyLock<Vec<LevelName>> = LazyLock::new(|| {
+    let isolation = Isolation::ALL.iter().copied().map(Level::Isolation);
+    Level::ALL
+        .into_iter()
+        .chain(isolation)
+        .map(LevelName)
+        .collect()
+});
 
 impl ValueEnum for LevelName {
     fn value_variants<'a>() -> &'a [Self] {
@@ -26,6 +25,10 @@ impl ValueEnum for LevelName {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.0.word()))
+        let value = PossibleValue::new(self.0.word());
+        Some(match self.0 {
+            Level::Isolation(level) => value.aliases(level.aliases()),
+            _ => value,
+        })
     }
 }

@@ -2,7 +2,9 @@
 
 use clap::Args;
 use workloads::RunOptions;
-use workloads::options::{Availability, Concurrency, Fault, LatencyDist, Topology};
+use workloads::options::{
+    Availability, Concurrency, ConsistencyModels, Fault, LatencyDist, Topology,
+};
 
 /// One flag for each field of [`RunOptions`]; what is not given keeps its default.
 #[derive(Debug, Args)]
@@ -67,6 +69,20 @@ pub(crate) struct RunFlags {
     /// How many keys are in use at a time, where a workload has keys.
     #[arg(long, value_name = "N")]
     key_count: Option<usize>,
+
+    /// How often a key is written before a new one replaces it, in logs and transactions.
+    /// [default: 16]
+    #[arg(long, value_name = "N")]
+    max_writes_per_key: Option<u32>,
+
+    /// The most micro-operations in a transaction. [default: 4]
+    #[arg(long, value_name = "N")]
+    max_txn_length: Option<u32>,
+
+    /// The isolation levels that transactions must keep, as a comma list: read-uncommitted,
+    /// read-committed, snapshot-isolation, serializable, ... [default: strict-serializable]
+    #[arg(long, value_name = "MODELS")]
+    consistency_models: Option<ConsistencyModels>,
 
     /// The probability that a message between nodes is lost. [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
@@ -164,6 +180,14 @@ impl RunFlags {
             topology: self.topology.unwrap_or(default.topology),
             availability: self.availability.or(default.availability),
             key_count: self.key_count.or(default.key_count),
+            max_writes_per_key: self
+                .max_writes_per_key
+                .unwrap_or(default.max_writes_per_key),
+            max_txn_length: self.max_txn_length.unwrap_or(default.max_txn_length),
+            consistency_models: self
+                .consistency_models
+                .clone()
+                .or(default.consistency_models),
             loss: self.loss.unwrap_or(default.loss),
             duplicate: self.duplicate.unwrap_or(default.duplicate),
             service_failure: self.service_failure.unwrap_or(default.service_failure),

@@ -39,9 +39,6 @@ pub(super) fn run(args: &TestArgs, output: &Output) -> Result<Exit, Failure> {
         return Err(Failure::usage(error));
     }
     let options = args.run.options(Some(&workload.options));
-    for flag in args.unused.given() {
-        output.say(&format!("{flag} has no effect on this workload"));
-    }
     let first = args.program.seed.unwrap_or_else(draw_seed);
     // A single run takes its directory itself.
     let several = args.program.out.as_deref().filter(|_| args.test_count > 1);

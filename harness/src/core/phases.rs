@@ -163,7 +163,11 @@ impl Core<'_> {
         self.unanswered += u64::from(is_unanswered && !self.nodes[node].is_gone());
     }
 
-    fn after_pass(&mut self, pass: FinalPass) -> Phase {
+    fn after_pass(&mut self, mut pass: FinalPass) -> Phase {
+        // A first pass through long logs can outlast the limit, and must not be the only one.
+        if pass.pass == 0 && self.checks.awaits_timers() {
+            pass.limit_ns = self.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
+        }
         let has_converged = self.unanswered == 0 && self.checks.has_converged();
         let is_over = pass.round == 0 || has_converged || self.waiting_is_useless(pass);
         if is_over && !self.checks.awaits_message() {

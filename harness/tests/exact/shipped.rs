@@ -31,6 +31,12 @@ fn reference_nodes_repeat() {
             "--nemesis=partition,loss,kill,pause",
             "--nemesis-interval=1",
         ];
+        // No program is valid by this check as long as it does not look for cycles.
+        let without = node
+            .name
+            .starts_with("txn-")
+            .then_some("--without=isolation");
+        let faults = [&faults[..], without.as_slice()].concat();
         let dir = scratch("nodes").join(node.name);
         let found = check_repeats(&ready, &flags(node.name, &faults), &dir);
         complaints.extend(found.into_iter().map(|c| format!("{}: {c}", node.name)));

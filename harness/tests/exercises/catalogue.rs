@@ -57,8 +57,16 @@ fn the_same_templates_serve_a_store_over_http() {
 }
 
 #[test]
-fn a_model_that_cannot_be_judged_is_refused() {
+fn transactions_are_judged_alike_in_a_run_and_in_its_history() {
     let Some(desk) = Desk::new() else { return };
-    let command = format!("splitbrain test -w {HERE}/files/txn-list-append.toml");
-    desk.assert_prints(&command, "unknown model `list-append`");
+    let run = desk.json(&format!(
+        "test -w {HERE}/files/txn-list-append.toml --time-limit 1 --out run --bin splitbrain -- \
+         node txn-list-append --bug own-copies"
+    ));
+    assert_eq!(failed(&run), ["list-append"]);
+    let file = desk.json("check run/history.jsonl --model list-append");
+    assert_eq!(
+        file["violations"][0]["summary"],
+        run["checks"][3]["anomalies"][0]["summary"]
+    );
 }

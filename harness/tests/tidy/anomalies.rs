@@ -10,7 +10,11 @@ use super::sources::sources;
 /// Where the name of a kind follows in quotes: anomalies and violations that are made.
 const MADE: [&str; 2] = ["Anomaly::new(", " kind: "];
 /// Where all kinds of a check stand, each with its name.
-const KINDS: [&str; 2] = ["checker/src/rules/mod.rs", "checker/src/levels/witness.rs"];
+const KINDS: [&str; 3] = [
+    "checker/src/judge/transactions/kinds.rs",
+    "checker/src/rules/mod.rs",
+    "checker/src/levels/witness.rs",
+];
 
 /// The names in quotes that follow a mark.
 fn names<'a>(text: &'a str, mark: &str) -> impl Iterator<Item = &'a str> {

@@ -6,7 +6,7 @@ use workloads::RunOptions;
 use super::trial::{options, run, verdict};
 
 /// Workload, bug, and the verdict with `--lenient`.
-const HOLES: [(&str, &str, Verdict); 8] = [
+const HOLES: [(&str, &str, Verdict); 11] = [
     ("broadcast", "list-not-set", Verdict::Valid),
     ("broadcast", "invents-element", Verdict::Valid),
     ("broadcast", "first-is-deaf", Verdict::Valid),
@@ -16,6 +16,10 @@ const HOLES: [(&str, &str, Verdict); 8] = [
     ("g-counter", "stops-reading", Verdict::Unknown),
     ("lin-kv", "reads-null", Verdict::Valid),
     ("lin-kv", "misses-keys", Verdict::Valid),
+    ("kafka", "ignores-commits", Verdict::Valid),
+    ("kafka", "lists-log-end", Verdict::Valid),
+    // Cycles are not looked for.
+    ("txn-rw-register", "missing-is-zero", Verdict::Unknown),
 ];
 
 /// The verdict of a bug, and whether the report says that Maelstrom would pass it.
@@ -51,6 +55,8 @@ fn what_maelstrom_fails_also_fails_leniently() {
         ("broadcast", "no-gossip"),
         ("g-counter", "local-only"),
         ("lin-kv", "cached-reads"),
+        ("kafka", "polls-behind"),
+        ("txn-rw-register", "first-write-stays"),
     ] {
         let both = [false, true].map(|lenient| judged(workload, bug, lenient));
         assert_eq!(both, [(Verdict::Invalid, false); 2], "{bug}");

@@ -3,6 +3,7 @@
 //! Most of them run in this process under a simulated clock: hundreds of runs take seconds. The
 //! same nodes also run as `processes`, in virtual time.
 
+mod logs;
 mod maelstrom;
 mod processes;
 mod raft_model;
@@ -10,6 +11,7 @@ mod raft_rules;
 mod scale;
 #[path = "../exact/skip.rs"]
 mod skip;
+mod transactions;
 mod trial;
 
 use checker::Verdict;
@@ -21,11 +23,25 @@ use workloads::run_checks::Judgement;
 
 use trial::{SEEDS, catches, options, run};
 
+/// The number of random cases of a test, unless `PROPTEST_CASES` asks for more.
+fn cases(usual: usize) -> usize {
+    let asked = std::env::var("PROPTEST_CASES").ok();
+    usual.max(asked.and_then(|text| text.parse().ok()).unwrap_or(0))
+}
+
+/// What a check says of a correct node. Cycles among transactions are not looked for.
+fn right_verdict(check: &str) -> Verdict {
+    match check {
+        "isolation" => Verdict::Unknown,
+        _ => Verdict::Valid,
+    }
+}
+
 fn complaints(judgement: &Judgement) -> Vec<String> {
     let bad = judgement
         .checks
         .iter()
-        .filter(|c| c.verdict != Verdict::Valid);
+        .filter(|c| c.verdict != right_verdict(&c.name));
     bad.map(|c| format!("{} is {}: {}", c.name, c.verdict, c.summary))
         .collect()
 }
@@ -110,6 +126,9 @@ zoo! {
     pn_counter = "pn-counter",
     lin_kv = "lin-kv",
     raft = "raft",
+    kafka = "kafka",
+    txn_list_append = "txn-list-append",
+    txn_rw_register = "txn-rw-register",
     lww_kv = "lww-kv",
     vector_kv = "vector-kv",
     anti_entropy = "anti-entropy",

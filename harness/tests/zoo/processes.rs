@@ -10,8 +10,8 @@ use workloads::Bug;
 use workloads::RunOptions;
 use workloads::options::{Fault, Topology};
 
-use super::skip;
 use super::trial::{SEEDS, options};
+use super::{right_verdict, skip};
 
 const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
 
@@ -68,6 +68,8 @@ fn flags(options: &RunOptions) -> Vec<String> {
         format!("--timeout={}", options.timeout),
         format!("--topology={}", options.topology),
     ];
+    let models = options.consistency_models.clone().map(String::from);
+    flags.extend(models.map(|models| format!("--consistency-models={models}")));
     flags.extend((!nemesis.is_empty()).then(|| format!("--nemesis={}", nemesis.join(","))));
     flags
 }
@@ -91,10 +93,12 @@ fn correct_nodes_pass_as_processes() {
     for node in NODES {
         for seed in 0..SEEDS_OF_CORRECT_NODES {
             let document = run(None, seed, &options(node.name, 5, Fault::ALL));
-            let verdict = (&document["verdict"], &document["level"]);
-            let expected = (&Value::from("valid"), &Value::from("exact"));
-            assert_eq!(
-                verdict, expected,
+            let mut checks = document["checks"].as_array().expect("checks").iter();
+            let is_right = |check: &Value| {
+                check["verdict"] == right_verdict(check["name"].as_str().expect("a name")).word()
+            };
+            assert!(
+                checks.all(is_right) && document["level"] == "exact",
                 "{}, seed {seed}: {document:#}",
                 node.name
             );

@@ -1,6 +1,6 @@
 //! One run of a broken or correct node in this process, under a simulated clock.
 
-use checker::Verdict;
+use checker::{Isolation, Verdict};
 use harness::run::simulate;
 use workloads::options::{Concurrency, Fault, LatencyDist};
 use workloads::random::Seed;
@@ -33,6 +33,8 @@ pub(crate) fn options(workload: &str, node_count: usize, nemesis: &[Fault]) -> R
         nemesis: nemesis.to_vec(),
         nemesis_interval: 3.0,
         timeout: 1000,
+        consistency_models: (workload == "txn-rw-register")
+            .then(|| Isolation::ReadCommitted.into()),
         ..RunOptions::default()
     }
 }

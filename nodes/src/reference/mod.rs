@@ -10,12 +10,13 @@ mod proxy;
 mod raft;
 mod siblings;
 mod timestamp;
+mod txn_rw_register;
 mod unique_ids;
 mod vector_kv;
 
 use protocol::Service;
 
-use crate::state_machine::Kv;
+use crate::state_machine::{Kv, Lists, Logs};
 use crate::zoo::{BUGS, Flaw, Flaws};
 use crate::{Instance, Node, Setup};
 
@@ -70,6 +71,21 @@ pub const NODES: &[NodeDef] = &[
         name: "raft",
         title: "The same as lin-kv, with the bugs of Raft",
         new: |flaws| Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
+    },
+    NodeDef {
+        name: "kafka",
+        title: "Logs with committed offsets, with one primary",
+        new: |flaws| Box::new(primary::Primary::new(flaws, Logs::new(flaws))),
+    },
+    NodeDef {
+        name: "txn-list-append",
+        title: "Strict serializable transactions with one primary",
+        new: |flaws| Box::new(primary::Primary::new(flaws, Lists::new(flaws))),
+    },
+    NodeDef {
+        name: "txn-rw-register",
+        title: "Totally available transactions, read committed",
+        new: |flaws| Box::new(txn_rw_register::Registers::new(flaws)),
     },
     NodeDef {
         name: "lww-kv",

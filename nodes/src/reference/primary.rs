@@ -26,14 +26,17 @@ pub(super) struct Primary<M> {
     responses: BTreeMap<Call, Response>,
     /// By call: the request that waits for it.
     waiting: BTreeMap<u64, Waiting>,
-    /// Responses to reads, by command, for a bug.
-    cache: BTreeMap<String, Response>,
 }
 
 struct Waiting {
     client: String,
     msg_id: Box<RawValue>,
-    command: Value,
+}
+
+impl Waiting {
+    fn reply(&self, ctx: &mut Context, Response { kind, fields }: &Response) {
+        ctx.reply_to(&self.client, &self.msg_id, kind, fields);
+    }
 }
 
 /// A forwarded command, and in storage an executed one.
@@ -51,7 +54,6 @@ impl<M: StateMachine> Primary<M> {
             machine,
             responses: BTreeMap::new(),
             waiting: BTreeMap::new(),
-            cache: BTreeMap::new(),
         }
     }
 
@@ -75,14 +77,6 @@ impl<M: StateMachine> Primary<M> {
         }
         response
     }
-
-    fn reply(&mut self, ctx: &mut Context, request: &Waiting, response: Response) {
-        let Response { kind, fields } = &response;
-        ctx.reply_to(&request.client, &request.msg_id, kind, fields);
-        if self.flaws.has(Flaw::CachesReads) && kind == "read_ok" {
-            self.cache.insert(request.command.to_string(), response);
-        }
-    }
 }
 
 impl<M: StateMachine> Node for Primary<M> {
@@ -99,18 +93,15 @@ impl<M: StateMachine> Node for Primary<M> {
         let request = Waiting {
             client: message.src.clone().into_owned(),
             msg_id: msg_id.to_owned(),
-            command: command(message)?,
         };
         let record = Record {
-            command: request.command.clone(),
+            command: command(message)?,
             call: None,
         };
         let primary = ctx.primary().to_owned();
-        if let Some(cached) = self.cache.get(&request.command.to_string()) {
-            self.reply(ctx, &request, cached.clone());
-        } else if primary == ctx.node_id() || self.flaws.has(Flaw::NoGossip) {
+        if primary == ctx.node_id() || self.flaws.has(Flaw::NoGossip) {
             let response = self.execute(ctx, record);
-            self.reply(ctx, &request, response);
+            request.reply(ctx, &response);
         } else {
             let call = ctx.call(&primary, "forward", &record, RETRY_NS);
             self.waiting.insert(call, request);
@@ -133,7 +124,7 @@ impl<M: StateMachine> Node for Primary<M> {
 
     fn answered(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
         if let (Some(request), Ok(response)) = (self.waiting.remove(&call), reply.body()) {
-            self.reply(ctx, &request, response);
+            request.reply(ctx, &response);
         }
     }
 }

@@ -4,6 +4,9 @@
 //! protocol, and a service is one inside a consistency model.
 
 pub(crate) mod kv;
+mod lists;
+mod logs;
+mod micro_op;
 mod tso;
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +14,9 @@ use serde_json::{Value, json};
 
 use crate::{Failure, Message};
 pub(crate) use kv::Kv;
+pub(crate) use lists::Lists;
+pub(crate) use logs::Logs;
+pub(crate) use micro_op::{MicroOp, micro_ops};
 pub(crate) use tso::Tso;
 
 /// A deterministic state machine. Its commands are the bodies of requests.
@@ -66,4 +72,10 @@ pub(crate) fn kind(command: &Value) -> &str {
 pub(crate) fn field<'a>(command: &'a Value, name: &str) -> Result<&'a Value, Failure> {
     let missing = || Failure::malformed(&format!("`{name}` is missing"));
     command.get(name).ok_or_else(missing)
+}
+
+/// Such a field, read into a type.
+pub(crate) fn typed<'a, T: Deserialize<'a>>(command: &'a Value, name: &str) -> Result<T, Failure> {
+    T::deserialize(field(command, name)?)
+        .map_err(|error| Failure::malformed(&format!("`{name}`: {error}")))
 }

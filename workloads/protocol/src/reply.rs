@@ -87,6 +87,24 @@ impl Reply {
         Ok(items)
     }
 
+    /// The entries of an object; `null` and nothing at all have none.
+    ///
+    /// # Errors
+    /// What was expected instead, to be read after "expected ".
+    pub fn map(
+        &self,
+        field: &'static str,
+    ) -> Result<impl Iterator<Item = (&String, &Value)>, String> {
+        let (spelling, entries) = match self.body.get(field) {
+            Some(Value::Object(entries)) => (Spelling::Plain, Some(entries)),
+            Some(Value::Null) => (Spelling::Null, None),
+            None => (Spelling::LeftOut, None),
+            Some(_) => return Err(format!("an object in `{field}`")),
+        };
+        self.note(field, spelling);
+        Ok(entries.into_iter().flatten())
+    }
+
     /// A whole number, read by its value; nothing at all is 0.
     ///
     /// # Errors

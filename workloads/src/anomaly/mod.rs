@@ -3,8 +3,10 @@
 //! What is wrong on the wire is described in [`crate::problem`].
 
 mod cluster;
+mod logs;
 mod raft;
 mod recorded;
+mod transactions;
 
 pub use cluster::OF_CLUSTERS;
 pub use recorded::RECORDED;
@@ -22,11 +24,15 @@ pub struct AnomalyDef {
 
 /// All anomalies, by subject.
 pub fn all() -> impl Iterator<Item = &'static AnomalyDef> {
-    ANOMALIES
-        .iter()
-        .chain(raft::OF_RAFT)
-        .chain(RECORDED)
-        .chain(OF_CLUSTERS)
+    let subjects = [
+        ANOMALIES,
+        raft::OF_RAFT,
+        logs::OF_LOGS,
+        transactions::OF_TRANSACTIONS,
+        RECORDED,
+        OF_CLUSTERS,
+    ];
+    subjects.into_iter().flatten()
 }
 
 /// All anomalies that checks find in the histories of runs, by subject.

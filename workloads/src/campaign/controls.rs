@@ -6,7 +6,7 @@ use checker::Verdict;
 use super::plan::{Cell, Subject};
 use crate::options::RunOptions;
 use crate::registry::{workload_by_name, workload_of};
-use crate::workload::Bug;
+use crate::workload::{Bug, Workload};
 
 /// Number of runs of a control that must fail in one of them, and of one that must fail in none.
 const FAILING_RUNS: u32 = 5;
@@ -37,6 +37,11 @@ pub(super) fn zoo(options: &RunOptions) -> impl Iterator<Item = &'static Bug> + 
 /// `echo`, which still shows that this machine tells right from wrong.
 pub(super) fn usual(given: &RunOptions, must: Verdict) -> Option<Cell> {
     let echo = &workload_by_name("echo").ok()?.options;
+    // No program is valid by transactions as long as cycles are not looked for.
+    let given = match workload_of(given).is_ok_and(Workload::is_transactional) {
+        true => echo,
+        false => given,
+    };
     let bug = zoo(given)
         .chain(zoo(echo))
         .find(|bug| bug.nemesis.is_empty())?;

@@ -31,6 +31,9 @@ const WORKLOADS: [&str; 10] = [
 /// The figure of a failed check that Maelstrom would pass: a clause that says why.
 pub(crate) const PASSES: &str = "maelstrom_passes";
 
+/// The check of transactions. It cannot pass as long as cycles are not looked for.
+const ISOLATION: &str = "isolation";
+
 /// Whether a run is of one of Maelstrom's workloads.
 pub(crate) fn has_workload(options: &RunOptions) -> bool {
     options.workload_text.is_none() && WORKLOADS.contains(&options.workload.as_str())
@@ -74,6 +77,9 @@ fn passes(check: &CheckResult, options: &RunOptions, stats: &Stats) -> Option<St
         }
         SIDE_CHANNEL => "its nodes may share files",
         "committed-offsets" => "its clients never use committed offsets",
+        ISOLATION if options.workload == "txn-rw-register" && has_only(&["thin-air-read"]) => {
+            "it lets a register read anything, such as 0 for null"
+        }
         _ => check.figures.get(PASSES)?.as_str()?,
     };
     Some(why.to_owned())
@@ -95,6 +101,12 @@ pub(crate) fn compare(checks: &mut [CheckResult], options: &RunOptions, stats: &
                 check.summary
             );
             (check.verdict, check.anomalies) = (Verdict::Valid, Vec::new());
+            if check.name == ISOLATION {
+                check.verdict = Verdict::Unknown;
+                check
+                    .summary
+                    .insert_str(0, "Cycles are not looked for yet. ");
+            }
         } else if passes_all {
             check.summary +=
                 &format!(" Maelstrom would pass this, because {why}; --lenient judges as it does.");

@@ -72,7 +72,7 @@ impl Function {
 
     /// Whether its answers show anything that can be judged.
     pub(super) fn is_telling(&self) -> bool {
-        self.is_read() || self.takes_out() || self.f == "acquire"
+        self.is_read() || self.takes_out() || matches!(self.f, "acquire" | "txn")
     }
 
     /// Whether it takes out what is shown, so that in the end it is repeated until nothing comes.
@@ -199,6 +199,20 @@ const MULTI_VALUE: &[Function] = &[
     ),
 ];
 
+/// Transactions are drawn whole, by clients of their own; these messages are examples.
+const LIST_APPEND: &[Function] = &[function(
+    "txn",
+    [VALUE; 2],
+    r#"{"type":"txn","txn":[["r",8,null],["append",9,"{value}"],["r",9,null]]}"#,
+    r#"{"txn":[["r",8,null],["append",9,"{value}"],["r",9,[3,"{value}"]]]}"#,
+)];
+const RW_REGISTER: &[Function] = &[function(
+    "txn",
+    [VALUE; 2],
+    r#"{"type":"txn","txn":[["r",9,null],["w",9,"{value}"]]}"#,
+    r#"{"txn":[["r",9,3],["w",9,"{value}"]]}"#,
+)];
+
 /// The function of a model by a name that the checker knows for it.
 ///
 /// # Errors
@@ -231,6 +245,8 @@ pub(super) fn functions(model: ModelKind) -> &'static [Function] {
         ModelKind::Text => TEXT,
         ModelKind::LwwRegister => LAST_WRITER,
         ModelKind::MvRegister => MULTI_VALUE,
+        ModelKind::ListAppend => LIST_APPEND,
+        ModelKind::RwRegister => RW_REGISTER,
         ModelKind::Deque | ModelKind::ReentrantMutex => &[],
     }
 }

@@ -53,7 +53,8 @@ impl RunOptions {
             false => (self.time_limit / MOST_FAULTS).max(SHORT),
         };
         let or = |value: Option<f64>, default| value.unwrap_or(default);
-        let ranges: [(&'static str, f64, f64, f64); _] = [
+        let max_writes = f64::from(self.max_writes_per_key);
+        let ranges = [
             ("node_count", self.node_count as f64, 1.0, 1000.0),
             ("concurrency", self.client_count() as f64, 1.0, 10_000.0),
             ("rate", self.rate, 0.0, 1e6),
@@ -61,6 +62,8 @@ impl RunOptions {
             ("latency", or(self.latency, 0.0), 0.0, longest_ms),
             ("nemesis_interval", self.nemesis_interval, rare, LONGEST_S),
             ("key_count", self.key_count.unwrap_or(1) as f64, 1.0, 1e6),
+            ("max_writes_per_key", max_writes, 1.0, 1e6),
+            ("max_txn_length", f64::from(self.max_txn_length), 1.0, 1e3),
             ("loss", self.loss, 0.0, 1.0),
             ("duplicate", self.duplicate, 0.0, 1.0),
             ("service_failure", self.service_failure, 0.0, 1.0),

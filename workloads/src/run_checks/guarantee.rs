@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use checker::recorded::HistoryBuilder;
 use checker::run::{CheckResult, Invocation, Operation};
-use checker::{Budget, Guarantee, Settings, Verdict};
+use checker::{Budget, Guarantee, Level, Settings, Verdict};
 
 use crate::maelstrom;
 use crate::monitor::Monitor;
@@ -23,6 +23,8 @@ const FIRST: usize = 16;
 pub(crate) struct GuaranteeMonitor {
     name: &'static str,
     guarantee: Guarantee,
+    /// Further levels that must hold too.
+    also: Vec<Level>,
     settings: Settings,
     /// By function in the history: that of the model. Other operations are left out.
     functions: Vec<(&'static str, &'static str)>,
@@ -37,10 +39,16 @@ pub(crate) struct GuaranteeMonitor {
 
 impl GuaranteeMonitor {
     pub(super) fn new(name: &'static str, what: &Guaranteed, options: &RunOptions) -> Self {
+        let Guarantee { model, level } = what.guarantee;
+        let asked = options.consistency_models.iter();
+        let asked = asked.filter(|_| model.is_transactional());
+        let mut levels = asked.flat_map(|all| all.levels().iter().copied().map(Level::Isolation));
+        let level = levels.next().unwrap_or(level);
         let mut history = HistoryBuilder::default();
         Self {
             name,
-            guarantee: what.guarantee,
+            guarantee: Guarantee { model, level },
+            also: levels.collect(),
             settings: what.settings(history.values()),
             functions: what.functions.clone(),
             history,
@@ -63,9 +71,18 @@ impl GuaranteeMonitor {
         }
     }
 
+    /// The first of the worst results.
     fn judge(&self) -> CheckResult {
-        let history = self.history.so_far();
-        let judge = |budget: &Budget<'_>| self.guarantee.judge(&self.settings, history, budget);
+        let others = self.also.iter().map(|level| self.judge_at(*level));
+        others.fold(self.judge_at(self.guarantee.level), |worst, other| {
+            std::cmp::max_by_key(other, worst, |result| result.verdict)
+        })
+    }
+
+    fn judge_at(&self, level: Level) -> CheckResult {
+        let (history, model) = (self.history.so_far(), self.guarantee.model);
+        let guarantee = Guarantee { model, level };
+        let judge = |budget: &Budget<'_>| guarantee.judge(&self.settings, history, budget);
         match Budget::AMPLE.share(MAX_STEPS, judge) {
             Ok(judgement) => judgement.into_check(self.name, history),
             Err(error) => CheckResult::unknown(self.name, error.to_string()),

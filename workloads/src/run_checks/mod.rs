@@ -119,10 +119,16 @@ impl RunChecks {
         self.checks.iter().all(Guarded::has_converged)
     }
 
-    /// Whether a rule still waits for a message, which even a silent node may send later.
+    /// Whether a check still waits for a message, which even a silent node may send later.
     #[must_use]
     pub fn awaits_message(&self) -> bool {
-        !self.rules.has_converged()
+        !self.rules.has_converged() || self.awaits_timers()
+    }
+
+    /// Whether a check waits for what nodes may show late: see [`Monitor::awaits_timers`].
+    #[must_use]
+    pub fn awaits_timers(&self) -> bool {
+        self.checks.iter().any(Guarded::awaits_timers)
     }
 
     /// The run ends before its time; call it before [`Self::finish`].

@@ -25,6 +25,10 @@ pub(super) enum Role {
     Shows(&'static str),
     /// Its result is a list, each element of which has one at a JSON pointer.
     ShowsEach(&'static str),
+    /// Its result has, by key, pairs of an offset, which is computed, and a value.
+    ShowsLogs,
+    /// Its result is a list of micro-operations, of which the reads show values.
+    ShowsReads,
     /// Its argument is added to a counter.
     Adds,
     /// Its result is the sum of a counter.
@@ -37,6 +41,8 @@ impl Role {
             (None, "kv_read") if has_own_clients => Self::Shows("/value"),
             (None, "kv_get") if has_own_clients => Self::ShowsEach("/value"),
             (None, "digest_sync") if has_own_clients => Self::Shows("/local_messages"),
+            (None, "poll") if has_own_clients => Self::ShowsLogs,
+            (Some(_), "txn") => Self::ShowsReads,
             (Some(ModelKind::Counter), "add") => Self::Adds,
             (Some(ModelKind::Counter), _) => Self::Sums,
             (Some(ModelKind::LwwRegister), "read") => Self::Shows("/0"),
@@ -51,6 +57,15 @@ impl Role {
         let (parts, at) = match (self, result) {
             (Self::Shows(at), _) => (std::slice::from_ref(result), at),
             (Self::ShowsEach(at), Value::Array(all)) => (&all[..], at),
+            (Self::ShowsReads, Value::Array(all)) => {
+                let reads = all.iter().filter(|micro_op| micro_op[0] == "r");
+                return reads.for_each(|read| scalars(&read[2], visit));
+            }
+            (Self::ShowsLogs, Value::Object(logs)) => {
+                return logs
+                    .values()
+                    .for_each(|log| Self::ShowsEach("/1").shown(log, visit));
+            }
             _ => return,
         };
         parts

@@ -143,6 +143,18 @@ fn values_are_followed_and_what_is_computed_is_not() {
             json!({"local_messages": [4711]}),
         ),
         ("lin-kv", "read", Value::Null, json!(4711)),
+        (
+            "kafka",
+            "poll",
+            json!({"k": [[4711, null]]}),
+            json!({"k": [[0, 4711]]}),
+        ),
+        (
+            "txn-list-append",
+            "txn",
+            json!([["r", 4711, null]]),
+            json!([["r", 1, [4711]]]),
+        ),
     ] {
         let mut monitor = monitor(workload);
         monitor.on_invoke(&invocation("write", 1, json!(4711)));

@@ -45,6 +45,7 @@ built_in! {
     "pn-counter" [],
     "lin-kv" [],
     "raft" [],
+    "kafka" [],
     "lww-kv" [],
     "vector-kv" [],
     "anti-entropy" [],

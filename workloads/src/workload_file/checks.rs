@@ -8,7 +8,7 @@ use crate::options::unknown;
 use crate::rules::{Rule, allowed};
 use crate::toml_file::{At, TomlFile, prose};
 use crate::workload::{CheckDef, Guaranteed, Judge};
-use crate::{anti_entropy, echo, lin_tso, lww_kv, unique_ids, vector_kv};
+use crate::{anti_entropy, echo, kafka, lin_tso, lww_kv, unique_ids, vector_kv};
 
 /// The checks that runs of every workload can have.
 pub(super) const COMMON: [&str; 6] = [
@@ -68,6 +68,7 @@ pub(super) fn add_named(
         echo::MONITORS,
         unique_ids::MONITORS,
         lin_tso::MONITORS,
+        kafka::MONITORS,
         lww_kv::MONITORS,
         vector_kv::MONITORS,
         anti_entropy::MONITORS,
@@ -104,8 +105,8 @@ fn level(at: &mut At<'_, '_>, word: Option<&str>, model: ModelKind) -> Level {
         _ => Guarantee::levels(model),
     };
     let (words, model) = (known.iter().map(|level| level.word()), model.word());
-    match (word, word.and_then(Level::of)) {
-        (_, Some(level)) if known.contains(&level) => return level,
+    match (word, known.iter().find(|level| Some(level.word()) == word)) {
+        (_, Some(level)) => return *level,
         (Some(word), _) => at.error(
             "level",
             unknown(&format!("level of a {model}"), word, words),

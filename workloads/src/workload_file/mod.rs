@@ -18,14 +18,15 @@ use crate::operations::Operations;
 use crate::options::{Concurrency, RunOptions};
 use crate::toml_file::{FileErrors, TomlFile, prose, schema_of};
 use crate::workload::{Bug, Workload};
-use crate::{anti_entropy, lww_kv, vector_kv};
+use crate::{anti_entropy, kafka, lww_kv, txn, vector_kv};
 use written::WorkloadFile;
 
 /// Finds a workload by its name or file; the error says which there are, or what is wrong with it.
 pub type Find<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
 
 /// Clients in Rust, by their names in files.
-const CLIENTS: [(&str, NewGenerator); 3] = [
+const CLIENTS: [(&str, NewGenerator); 4] = [
+    ("kafka", kafka::CLIENTS),
     ("lww-kv", lww_kv::CLIENTS),
     ("vector-kv", vector_kv::CLIENTS),
     ("anti-entropy", anti_entropy::CLIENTS),
@@ -127,6 +128,14 @@ fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload 
     let operations = Operations::read(file, &head.common, &written.op, &written.draw);
     let clients = head.clients.as_ref();
     let clients = clients.and_then(|name| file.at("workload").choose("clients", name, &CLIENTS));
+    let transactions = operations.models().into_iter().find_map(txn::clients_of);
+    let is_changed = ["invoke", "ok", "fail", "info"].map(|key| file.at("op.txn").has(key));
+    if transactions.is_some()
+        && (written.op.keys().any(|name| name != "txn") || is_changed.contains(&true))
+    {
+        let error = "transactions have Maelstrom's messages and no others: leave out [op.NAME]";
+        file.at("workload").error("model", error);
+    }
     Workload {
         name: "",
         text: "",
@@ -145,7 +154,7 @@ fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload 
         checks: checks::of_operations(file, written, &operations),
         bugs: Vec::new(),
         operations: Box::leak(Box::new(operations)),
-        clients,
+        clients: clients.or(transactions),
     }
 }
 

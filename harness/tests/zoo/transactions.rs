@@ -1,0 +1,302 @@
+//! The checks of transactions: no execution at a level is accused at that level, and each anomaly
+//! is found at the levels that forbid it.
+
+use std::collections::BTreeSet;
+
+use checker::Isolation::{
+    self, CursorStability, ReadAtomic, ReadCommitted, ReadUncommitted, Serializable,
+    SnapshotIsolation, StrictSerializable,
+};
+use checker::ModelKind::{self, ListAppend, RwRegister};
+use checker::run::test_history::TestHistory;
+use checker::{EventKind, Level, Verdict};
+use serde_json::{Value, json};
+use workloads::RunOptions;
+use workloads::options::{Availability, ConsistencyModels, Fault};
+use workloads::random::{Seed, Stream};
+
+use super::cases;
+use super::trial::{options, run};
+
+/// By key: the values that were written, in their order.
+type Store = [Vec<u64>; 2];
+
+/// A transaction. The value of a read is the list of its key; a register shows the last element.
+#[derive(Debug, Clone)]
+struct Txn {
+    /// The key, and what is written, if anything.
+    steps: Vec<(usize, Option<u64>)>,
+    reads: Vec<Vec<u64>>,
+    end: EventKind,
+}
+
+fn draw(random: &mut Stream) -> Vec<Txn> {
+    let ends = [EventKind::Fail, EventKind::Info];
+    let txn = |number: u64| Txn {
+        steps: (0..random.between(1, 4))
+            .map(|step| {
+                (
+                    random.below(2) as usize,
+                    random.chance(1, 2).then_some(10 * number + step),
+                )
+            })
+            .collect(),
+        reads: Vec::new(),
+        end: *ends.get(random.below(8) as usize).unwrap_or(&EventKind::Ok),
+    };
+    (1..=4).map(txn).collect()
+}
+
+/// Applies the writes among some steps.
+fn apply(store: &mut Store, steps: &[(usize, Option<u64>)]) {
+    for (key, value) in steps {
+        store[*key].extend(*value);
+    }
+}
+
+/// Interleaves the steps of transactions as a store of this level may. Writes wait for the commit.
+fn execute(txns: &mut [Txn], level: Isolation, random: &mut Stream) {
+    let mut store = Store::default();
+    let mut snapshots: Vec<Option<Store>> = vec![None; txns.len()];
+    let mut done = vec![0; txns.len()];
+    let (mut open, mut current) = ((0..txns.len()).collect::<Vec<_>>(), None);
+    while let Some(&drawn) = random.pick(&open) {
+        let n = *current.insert(current.filter(|_| level == Serializable).unwrap_or(drawn));
+        let snapshot = snapshots[n].get_or_insert_with(|| store.clone());
+        let Some(&(key, write)) = txns[n].steps.get(done[n]) else {
+            let txn = &mut txns[n];
+            let mut written = txn.steps.iter().filter(|step| step.1.is_some());
+            if level == SnapshotIsolation && written.any(|(key, _)| snapshot[*key] != store[*key]) {
+                txn.end = EventKind::Fail;
+            }
+            if txn.end == EventKind::Ok || txn.end == EventKind::Info && random.chance(1, 2) {
+                apply(&mut store, &txn.steps);
+            }
+            open.retain(|other| *other != n);
+            current = None;
+            continue;
+        };
+        let mut view = if level == SnapshotIsolation {
+            &*snapshot
+        } else {
+            &store
+        }
+        .clone();
+        if let Some(&other) = random
+            .pick(&open)
+            .filter(|it| level == ReadUncommitted && **it != n)
+        {
+            apply(&mut view, &txns[other].steps[..done[other]]);
+        }
+        apply(&mut view, &txns[n].steps[..done[n]]);
+        txns[n]
+            .reads
+            .extend(write.is_none().then(|| view[key].clone()));
+        done[n] += 1;
+    }
+}
+
+fn shown(model: ModelKind, list: &[u64]) -> Value {
+    if model == ListAppend {
+        json!(list)
+    } else {
+        json!(list.last())
+    }
+}
+
+/// The kinds of anomalies in transactions that are all concurrent: requests, answers and ends.
+fn judged(model: ModelKind, level: Isolation, txns: &[(Value, Value, EventKind)]) -> Vec<String> {
+    let mut history = TestHistory::new();
+    let begun: Vec<_> = txns
+        .iter()
+        .map(|txn| history.invoke("n0", "txn", txn.0.clone()))
+        .collect();
+    for (begun, (_, answer, end)) in begun.into_iter().zip(txns) {
+        match end {
+            EventKind::Ok => history.complete_ok(begun, answer.clone()),
+            EventKind::Fail => history.complete_fail(begun),
+            _ => history.complete_info(begun),
+        }
+    }
+    let result = history.judge(model, Level::Isolation(level));
+    assert!(
+        result.verdict != Verdict::Valid && !result.summary.starts_with("line"),
+        "{result:?}"
+    );
+    result.anomalies.into_iter().map(|it| it.kind).collect()
+}
+
+fn found(model: ModelKind, level: Isolation, txns: &[Txn]) -> Vec<String> {
+    let write = if model == ListAppend { "append" } else { "w" };
+    let steps = |txn: &Txn, reads: &[Vec<u64>]| -> Value {
+        let mut reads = reads.iter().map(|list| shown(model, list));
+        let step = |(key, value): &(usize, Option<u64>)| match value {
+            Some(value) => json!([write, key, value]),
+            None => json!(["r", key, reads.next()]),
+        };
+        txn.steps.iter().map(step).collect()
+    };
+    let whole = |txn: &Txn| (steps(txn, &[]), steps(txn, &txn.reads), txn.end);
+    judged(model, level, &txns.iter().map(whole).collect::<Vec<_>>())
+}
+
+#[test]
+fn no_execution_is_accused_at_its_own_level() {
+    let mut random = Seed(1).stream("executions");
+    for level in [
+        ReadUncommitted,
+        ReadCommitted,
+        SnapshotIsolation,
+        Serializable,
+    ] {
+        let mut beyond = BTreeSet::new();
+        for case in 0..cases(1500) {
+            let (mut txns, model) = (draw(&mut random), [ListAppend, RwRegister][case % 2]);
+            execute(&mut txns, level, &mut random);
+            let kinds = found(model, level, &txns);
+            assert!(kinds.is_empty(), "{level:?} {model:?} {kinds:?} {txns:?}");
+            beyond.extend(found(model, Serializable, &txns));
+        }
+        let expected = match level {
+            ReadUncommitted => {
+                "aborted-read dirty-update incompatible-order intermediate-read internal lost-update"
+            }
+            ReadCommitted => "incompatible-order internal lost-update",
+            _ => "",
+        };
+        assert_eq!(Vec::from_iter(beyond).join(" "), expected, "{level:?}");
+    }
+}
+
+/// The definition: whether the committed transactions and some indeterminate ones have an order in
+/// which they find what they have found.
+fn is_serializable(model: ModelKind, store: &Store, rest: &[&Txn]) -> bool {
+    let can_be_next = |n: usize| {
+        let (mut store, mut rest) = (store.clone(), rest.to_vec());
+        let txn = rest.remove(n);
+        let mut reads = txn.reads.iter().map(|list| shown(model, list));
+        let fits = txn.steps.iter().all(|step| {
+            apply(&mut store, &[*step]);
+            let is_judged = step.1.is_none() && txn.end == EventKind::Ok;
+            !is_judged || reads.next() == Some(shown(model, &store[step.0]))
+        });
+        txn.end != EventKind::Fail && fits && is_serializable(model, &store, &rest)
+    };
+    rest.iter().all(|txn| txn.end != EventKind::Ok) || (0..rest.len()).any(can_be_next)
+}
+
+#[test]
+fn no_history_with_a_serial_order_is_accused() {
+    let (mut random, mut counts) = (Seed(1).stream("orders"), [0; 2]);
+    for case in 0..cases(3000) {
+        let (mut txns, model) = (draw(&mut random), [ListAppend, RwRegister][case % 2]);
+        execute(
+            &mut txns,
+            [ReadCommitted, Serializable][case / 2 % 2],
+            &mut random,
+        );
+        for list in txns.iter_mut().flat_map(|txn| &mut txn.reads) {
+            match random.below(24) {
+                0 => list.reverse(),
+                1 => list.truncate(list.len() / 2),
+                2 => list.push(10 * random.between(1, 4) + random.below(3)),
+                _ => {}
+            }
+        }
+        let has_order = is_serializable(model, &Store::default(), &Vec::from_iter(&txns));
+        let kinds = found(model, Serializable, &txns);
+        assert!(
+            !has_order || kinds.is_empty(),
+            "{model:?} {kinds:?} {txns:?}"
+        );
+        counts[0] += usize::from(has_order);
+        counts[1] += usize::from(!kinds.is_empty());
+    }
+    assert!(counts.iter().all(|count| *count > 500), "{counts:?}");
+}
+
+/// An anomaly, the weakest level that forbids it, and answers that show it; `!` marks a failure.
+#[rustfmt::skip]
+const PLANTED: &[(&str, Isolation, &[&str])] = &[
+    ("thin-air-read", ReadUncommitted, &[r#"[["w",1,7]]"#, r#"[["r",2,7]]"#]),
+    ("duplicate-element", ReadUncommitted, &[r#"[["append",1,7]]"#, r#"[["r",1,[7,7]]]"#]),
+    ("aborted-read", ReadCommitted, &[r#"![["w",1,7]]"#, r#"[["r",1,7]]"#]),
+    ("dirty-update", ReadCommitted, &[r#"![["append",1,7]]"#, r#"[["append",1,8],["r",1,[7,8]]]"#]),
+    ("intermediate-read", ReadCommitted, &[r#"[["w",1,7],["w",1,8]]"#, r#"[["r",1,7]]"#]),
+    ("intermediate-read", ReadCommitted, &[r#"[["append",1,7],["append",1,8]]"#, r#"[["r",1,[7]]]"#]),
+    ("own-future-read", ReadCommitted, &[r#"[["r",1,[7]],["append",1,7]]"#]),
+    ("incompatible-order", ReadCommitted, &[r#"[["append",1,7]]"#, r#"[["append",1,8]]"#, r#"[["r",1,[7]]]"#, r#"[["r",1,[8,7]]]"#]),
+    ("internal", ReadAtomic, &[r#"[["append",1,7],["r",1,null]]"#]),
+    ("internal", ReadAtomic, &[r#"[["w",1,7]]"#, r#"[["r",1,null],["r",1,7]]"#]),
+    ("lost-update", CursorStability, &[r#"[["r",1,null],["w",1,7]]"#, r#"[["r",1,null],["w",1,8]]"#]),
+    ("lost-update", CursorStability, &[r#"[["r",1,[]],["append",1,7]]"#, r#"[["r",1,null],["append",1,8]]"#]),
+];
+
+#[test]
+fn planted_anomalies_are_found_at_the_levels_that_forbid_them() {
+    for (kind, weakest, answers) in PLANTED {
+        let txn = |text: &&str| {
+            let answer: Value = serde_json::from_str(text.trim_start_matches('!')).expect("JSON");
+            let mut request = answer.clone();
+            let steps = request.as_array_mut().into_iter().flatten();
+            steps
+                .filter(|it| it[0] == "r")
+                .for_each(|it| it[2] = Value::Null);
+            (
+                request,
+                answer,
+                if text.starts_with('!') {
+                    EventKind::Fail
+                } else {
+                    EventKind::Ok
+                },
+            )
+        };
+        let model = if answers[0].contains("append") {
+            ListAppend
+        } else {
+            RwRegister
+        };
+        let txns: Vec<_> = answers.iter().map(txn).collect();
+        for level in Isolation::ALL {
+            let is_found = judged(model, *level, &txns).iter().any(|it| it == kind);
+            assert_eq!(is_found, level.implies(*weakest), "{kind} {level:?}");
+        }
+    }
+}
+
+#[test]
+fn models_are_a_comma_list_of_names_and_aliases() {
+    let levels = |text: &str| {
+        text.parse()
+            .map(|all: ConsistencyModels| all.levels().to_vec())
+    };
+    assert_eq!(levels("PL-2"), Ok(vec![ReadCommitted]));
+    assert_eq!(
+        levels("serializable , PL-SS,PL-1"),
+        Ok(vec![StrictSerializable])
+    );
+    assert_eq!(
+        levels("PL-CS,read-atomic"),
+        Ok(vec![ReadAtomic, CursorStability])
+    );
+    let error = levels("read-comitted").expect_err("a typo");
+    assert!(error.contains("did you mean read-committed"), "{error}");
+}
+
+#[test]
+fn the_available_store_answers_in_partitions_and_is_not_serializable() {
+    let kinds = |models: &str| {
+        let options = RunOptions {
+            availability: Some(Availability(1.0)),
+            consistency_models: models.parse().ok(),
+            ..options("txn-rw-register", 2, &[Fault::Partition])
+        };
+        let checks = run("txn-rw-register", None, 1, options).checks.into_iter();
+        BTreeSet::from_iter(checks.flat_map(|check| check.anomalies).map(|it| it.kind))
+    };
+    assert_eq!(kinds("read-uncommitted,read-atomic"), BTreeSet::new());
+    for models in ["serializable", "read-atomic,cursor-stability"] {
+        assert_eq!(kinds(models), ["lost-update".to_owned()].into(), "{models}");
+    }
+}
