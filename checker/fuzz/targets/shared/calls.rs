@@ -122,5 +122,21 @@ pub(crate) fn calls(model: ModelKind) -> &'static [Call] {
             Call("pop_front", NOTHING, VALUES),
             Call("pop_back", NOTHING, VALUES),
         ],
+        ModelKind::ListAppend => &[
+            Call("txn", &[r#"[["append",1,#]]"#], SAME),
+            Call(
+                "txn",
+                &[r#"[["r",1,null]]"#],
+                &["#", r#"[["r",1,[1,2]]]"#, r#"[["r",1,[2]]]"#],
+            ),
+        ],
+        ModelKind::RwRegister => &[
+            Call("txn", &[r#"[["r",1,null],["w",1,#]]"#], SAME),
+            Call(
+                "txn",
+                &[r#"[["r",1,null]]"#],
+                &["#", r#"[["r",1,1]]"#, r#"[["r",1,2]]"#],
+            ),
+        ],
     }
 }

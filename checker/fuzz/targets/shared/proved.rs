@@ -46,6 +46,8 @@ impl Written {
             ModelKind::CountingSemaphore => {
                 self.by(history, CountingSemaphores::new(settings.permits))
             }
+            // Transactions have no search; their witnesses are checked all the same.
+            ModelKind::ListAppend | ModelKind::RwRegister => super::judged(self, history),
         }
     }
 

@@ -134,6 +134,7 @@ impl Plain {
             Level::MonotonicWrites => n().all(|a| !self.breaks_monotonic_writes(a)),
             Level::WritesFollowReads => n().all(|a| !self.breaks_writes_follow_reads(a)),
             Level::Eventual => return self.is_eventual(),
+            Level::Isolation(_) => unreachable!("a level of transactions"),
         })
     }
 
