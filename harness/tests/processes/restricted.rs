@@ -31,6 +31,8 @@ fn for_everybody() -> Program {
 }
 
 fn outcome(program: &Program, under: &[&str], seed: &str) -> Outcome {
+    // Cargo names directories there that only their owner sees, and each look takes virtual time.
+    let under = [&["env", "-u", "LD_LIBRARY_PATH"], under].concat();
     let run = Run::of("broadcast", program)
         .with("--node-count", "3")
         .with("--time-limit", "5")
@@ -38,7 +40,7 @@ fn outcome(program: &Program, under: &[&str], seed: &str) -> Outcome {
         .with("--nemesis-interval", "1")
         .with("--time", "virtual")
         .with("--seed", seed)
-        .under(under, &program.path);
+        .under(&under, &program.path);
     let outcome = run.done();
     fs::remove_dir_all(&outcome.dir).unwrap_or_default();
     outcome
