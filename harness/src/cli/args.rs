@@ -19,6 +19,7 @@ use crate::run::Clock;
     name = "splitbrain",
     version,
     propagate_version = true,
+    args_override_self = true,
     max_term_width = 100
 )]
 pub(crate) struct Cli {

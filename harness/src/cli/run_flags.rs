@@ -138,6 +138,18 @@ pub(crate) struct RunFlags {
     /// Checks of the workload that are not made, as a comma list.
     #[arg(long, value_name = "CHECKS", value_delimiter = ',')]
     without: Vec<String>,
+
+    #[command(flatten)]
+    _jepsen: JepsenFlags,
+}
+
+/// Flags that Maelstrom inherits from Jepsen and that mean nothing there either.
+#[derive(Debug, Args)]
+struct JepsenFlags {
+    #[arg(long, hide = true, aliases = ["password", "ssh-private-key"])]
+    username: Option<String>,
+    #[arg(long, hide = true, aliases = ["strict-host-key-checking", "leave-db-running", "logging-json"])]
+    no_ssh: bool,
 }
 
 /// A comma list of faults.

@@ -6,6 +6,7 @@ mod campaigns;
 mod catalogue;
 mod class;
 mod desk;
+mod maelstrom;
 mod pages;
 #[path = "../exact/skip.rs"]
 mod skip;

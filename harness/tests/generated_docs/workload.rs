@@ -1,5 +1,7 @@
 //! One page for every workload, and their index.
 
+use std::collections::BTreeSet;
+
 use workloads::options::Fault;
 use workloads::suite::{BUILT_IN, BuiltIn, ItemKind, Suite};
 use workloads::{Workload, built_in_workloads};
@@ -82,15 +84,16 @@ fn requests(info: &Workload) -> String {
     requests.join("\n") + "\n" + &least
 }
 
-/// The built-in suites with runs of this workload.
+/// The built-in suites with runs of this workload and of no other.
 fn suites_of(name: &str) -> impl Iterator<Item = (&'static str, Suite)> {
     // That all of them can be read is tested beside them.
     let read = |b: &'static BuiltIn| Some((b.name, b.suite().ok()?));
     BUILT_IN.iter().filter_map(read).filter(move |(_, suite)| {
-        suite.items.iter().any(|item| match &item.kind {
-            ItemKind::Run(run) => run.options.workload == name,
-            _ => false,
-        })
+        let workloads = suite.items.iter().filter_map(|item| match &item.kind {
+            ItemKind::Run(run) => Some(run.options.workload.as_str()),
+            _ => None,
+        });
+        workloads.collect::<BTreeSet<_>>() == [name].into()
     })
 }
 

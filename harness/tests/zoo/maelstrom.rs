@@ -17,6 +17,7 @@ const HOLES: [(&str, &str, Verdict); 11] = [
     ("lin-kv", "reads-null", Verdict::Valid),
     ("lin-kv", "misses-keys", Verdict::Valid),
     ("kafka", "ignores-commits", Verdict::Valid),
+    ("kafka", "ignores-commits", Verdict::Valid),
     ("kafka", "lists-log-end", Verdict::Valid),
     // Cycles are not looked for.
     ("txn-rw-register", "missing-is-zero", Verdict::Unknown),

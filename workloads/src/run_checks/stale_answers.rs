@@ -86,12 +86,12 @@ impl StaleAnswers {
             else {
                 continue;
             };
-            let sentence = sentence(request, reply);
-            anomaly.messages.extend([request.id, reply.id]);
-            anomaly.summary += &sentence;
+            let longer = anomaly.summary.clone() + &sentence(request, reply);
             if number == 0 {
-                check.summary += &sentence;
+                check.summary = check.summary.replacen(&anomaly.summary, &longer, 1);
             }
+            anomaly.summary = longer;
+            anomaly.messages.extend([request.id, reply.id]);
         }
     }
 }

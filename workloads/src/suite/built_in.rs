@@ -49,6 +49,9 @@ built_in! {
     "lww-kv" [],
     "vector-kv" [],
     "anti-entropy" [],
+    "gossip-glomers" [],
+    "gossip-glomers-txn" [],
+    "maelstrom" [],
     "quorum-kv" [],
     "quorum-kv-http" [],
     "static-files" [],
@@ -111,8 +114,9 @@ mod tests {
 
     #[test]
     fn a_suite_takes_less_than_half_a_minute() {
-        // The rare bugs of Raft need minutes of faults, which are seconds in virtual time.
-        for suite in suites().filter(|suite| suite.name != "raft") {
+        // Whole courses and the rare bugs of Raft need minutes, which are seconds in virtual time.
+        let long = ["raft", "gossip-glomers", "gossip-glomers-txn", "maelstrom"];
+        for suite in suites().filter(|suite| !long.contains(&suite.name.as_str())) {
             let seconds = suite.items.iter().map(|item| match &item.kind {
                 ItemKind::Run(run) => {
                     let RunOptions {

@@ -12,11 +12,17 @@ const MAX_GROUPS: usize = 2;
 /// Maximum number of lines per group.
 const MAX_LINES: usize = 10;
 
+/// Maximum number of rows for a line of a log.
+const LOG_ROWS: usize = 2;
+
 /// The last stderr lines of nodes that ended by themselves, except normally, or are named in an
-/// anomaly. Nodes with the same lines form a group.
+/// anomaly; those of the first anomaly come first. Nodes with the same lines form a group.
 pub(super) fn stderr_of(run: &VerdictDocument, style: Style) -> String {
     let mut groups: Vec<Vec<&NodeReport>> = Vec::new();
-    for node in concerned(run) {
+    let first = VerdictDocument::at_fault(&run.checks).and_then(|check| check.anomalies.first());
+    let mut nodes: Vec<&NodeReport> = concerned(run).collect();
+    nodes.sort_by_key(|node| !first.is_some_and(|first| first.nodes.contains(&node.id)));
+    for node in nodes {
         let same = |group: &&mut Vec<&NodeReport>| {
             group[0].stderr_tail == node.stderr_tail && group[0].exit == node.exit
         };
@@ -65,7 +71,13 @@ fn group_report(group: &[&NodeReport], run: &VerdictDocument, style: Style) -> S
     let path = format!("{}/{}", run.run_dir, first.stderr);
     let mut text = paragraph(&format!("{head} ({path})"), 0, style.columns());
     for line in last_lines(&first.stderr_tail, MAX_LINES) {
-        let wrapped = wrap(&line, style.columns() - 2);
+        let mut wrapped = wrap(&line, style.columns() - 2);
+        // A node that still runs has a log and no error, and many libraries log every message.
+        if first.exit.is_none() && wrapped.len() > LOG_ROWS {
+            wrapped = wrap(&line, style.columns() - 6);
+            wrapped.truncate(LOG_ROWS);
+            wrapped[LOG_ROWS - 1].push_str(" ...");
+        }
         for line in indented(&wrapped, 2).lines() {
             text += &style.paint(Tone::Faint, line);
             text.push('\n');

@@ -79,7 +79,7 @@ impl Counter<'_> {
         }
         match self.example(missing, reads) {
             Some(adds) => {
-                let text = format!("Lost are, for example: {}.", self.adds_listed(&adds));
+                let text = format!("It could be, for example, {}.", self.adds_listed(&adds));
                 (text, adds)
             }
             None => (String::new(), Vec::new()),

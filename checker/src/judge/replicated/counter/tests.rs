@@ -66,8 +66,8 @@ fn a_lost_add_is_named_for_example() {
     assert_eq!(kinds(&result), ["lost-add"]);
     assert_eq!(
         result.summary,
-        "n0 and n1 end with 9, but the acknowledged adds make 12: 3 are missing. Lost are, for \
-         example: line 3 (+3 at n1)."
+        "n0 and n1 end with 9, but the acknowledged adds make 12: 3 are missing. It could be, for \
+         example, line 3 (+3 at n1)."
     );
 }
 
@@ -256,7 +256,7 @@ fn what_is_missing_is_guessed() {
     );
     assert_eq!(
         told(-19),
-        "19 are missing. Lost are, for example: line 3 (+9 at n2) and line 7 (+10 at \
+        "19 are missing. It could be, for example, line 3 (+9 at n2) and line 7 (+10 at \
          n1)."
     );
     assert_eq!(told(-1), "1 is missing.");
@@ -332,7 +332,7 @@ fn a_read_proves_what_had_happened_and_it_counts_later() {
     assert_eq!(shown(3).verdict, Verdict::Valid);
     let result = shown(2);
     assert_eq!(kinds(&result), ["lost-add", "lost-add"]);
-    insta::assert_snapshot!(result.summary, @"n0 ends with 2, but the acknowledged adds make 2, and line 5 proves 1 more (it read 2): 1 is missing. Lost are, for example: line 3 (+1 at n0). (1 more)");
+    insta::assert_snapshot!(result.summary, @"n0 ends with 2, but the acknowledged adds make 2, and line 5 proves 1 more (it read 2): 1 is missing. It could be, for example, line 3 (+1 at n0). (1 more)");
     insta::assert_snapshot!(result.anomalies[1].summary, @"n0 read 2 (line 9), but it had shown 2 (line 5) and acknowledged 1 more since: that makes 3.");
 }
 
