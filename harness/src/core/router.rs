@@ -1,4 +1,4 @@
-//! Messages between nodes and services: one queue per directed link, latency, and what faults do to them.
+//! Messages between nodes and services: a queue per directed link, latency, and faults.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -24,8 +24,8 @@ const MAX_QUEUED_BYTES: usize = 64 << 20;
 /// overtake on another way would stay hidden.
 const SMALL_LATENCY_MS: f64 = 5.0;
 
-/// The same to and from a service. Programs ask one hundreds of times in a row for an operation, and
-/// would run into their timeouts.
+/// The same to and from a service. Programs ask one hundreds of times in a row for an operation,
+/// and would run into their timeouts.
 const SERVICE_LATENCY_MS: f64 = 0.5;
 
 /// All links, and what waits on them.

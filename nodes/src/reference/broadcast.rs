@@ -13,8 +13,8 @@ use crate::{Context, Failure, Handled, Message, Node};
 /// Time to wait for a topology before the node chooses its own.
 const TOPOLOGY_TIMEOUT_NS: u64 = 1_000_000_000;
 const NO_TOPOLOGY: &str = "no-topology";
-/// Number of nodes from which a star replaces the topology that is suggested: its paths are too long
-/// then, or its links too many.
+/// Number of nodes from which a star replaces the topology that is suggested: its paths are too
+/// long then, or its links too many.
 const STAR_FROM: usize = 20;
 
 /// The neighbours of each node.

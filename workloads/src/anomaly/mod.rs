@@ -80,8 +80,8 @@ c2 -> n1  generate    n1 -> c2  generate_ok 1   <- n0 gave out 1 before",
     AnomalyDef {
         name: "timestamp-regress",
         meaning: "A timestamp is not greater than one that had been answered before it was asked \
-                  for. The usual causes are a counter or a clock for each node, and timestamps that \
-                  are fetched in advance.",
+                  for. The usual causes are a counter or a clock for each node, and timestamps \
+                  that are fetched in advance.",
         example: "\
 c1 -> n0  ts    n0 -> c1  ts_ok 100
 c2 -> n1  ts    n1 -> c2  ts_ok 7   <- 100 had been answered before",

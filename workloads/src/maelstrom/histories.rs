@@ -40,7 +40,7 @@ pub(super) fn set_full(history: &History) -> bool {
 }
 
 /// The last final read of each node is the sum of the acknowledged adds and of some of the others,
-/// even those that were refused. Without any final read nothing was tested, which never passes here.
+/// even those that were refused. Without a final read nothing was tested, which never passes here.
 pub(super) fn final_sums(history: &History) -> bool {
     let (mut sure, mut more) = (0, BTreeSet::from([0]));
     for (_, add) in ops(history, false) {

@@ -12,6 +12,8 @@ pub(super) struct AvailabilityCheck {
     demanded: Availability,
     invoked: u64,
     ok: u64,
+    /// Whether the run ended before its time: no node is to blame for what was open then.
+    is_cut_short: bool,
 }
 
 impl AvailabilityCheck {
@@ -22,6 +24,7 @@ impl AvailabilityCheck {
             demanded,
             invoked: 0,
             ok: 0,
+            is_cut_short: false,
         }
     }
 
@@ -41,11 +44,18 @@ impl Monitor for AvailabilityCheck {
     }
 
     fn on_event(&mut self, event: &Event) {
-        match event {
-            Event::Invoke(_) => self.invoked += 1,
-            Event::Complete(operation) => self.ok += u64::from(operation.is_ok()),
-            Event::Message(_) | Event::Fault(_) | Event::Node(_) => {}
+        let Event::Complete(operation) = event else {
+            return;
+        };
+        match &operation.completion.error {
+            Some(error) if error.name == "interrupted" => self.is_cut_short = true,
+            _ => self.invoked += 1,
         }
+        self.ok += u64::from(operation.is_ok());
+    }
+
+    fn interrupted(&mut self) {
+        self.is_cut_short = true;
     }
 
     fn finish(&mut self) -> CheckResult {
@@ -57,7 +67,10 @@ impl Monitor for AvailabilityCheck {
             100.0 * self.share(),
             100.0 * demanded,
         );
-        let result = if self.share() < demanded {
+        let is_certain = demanded == 1.0 && self.ok < self.invoked;
+        let result = if self.is_cut_short && !is_certain {
+            CheckResult::unknown(Self::NAME, format!("The run was stopped early. {text}"))
+        } else if self.share() < demanded {
             let anomaly = Anomaly::new("unavailable", text.clone());
             CheckResult::invalid(Self::NAME, text, vec![anomaly])
         } else {

@@ -259,6 +259,26 @@ fn availability_is_judged_when_demanded() {
 }
 
 #[test]
+fn an_operation_that_the_end_of_the_run_cuts_off_is_not_unavailable() {
+    let mut history = echoed();
+    history.fail("n0", "echo", "b");
+    let mut run = events(history);
+    if let Some(Event::Complete(last)) = run.last_mut() {
+        last.completion.error = Some(checker::run::OpError {
+            code: None,
+            name: "interrupted".to_owned(),
+            text: String::new(),
+        });
+    }
+    let options = RunOptions {
+        availability: Some(Availability(1.0)),
+        ..RunOptions::default()
+    };
+    let judgement = judge_with(&options, &run);
+    assert_eq!(named(&judgement, "availability").verdict, Verdict::Unknown);
+}
+
+#[test]
 fn limits_are_judged_when_given() {
     let mut run = events(echoed());
     run.extend((0..3).map(|_| message(MessageStep::Send, true, "gossip")));
