@@ -21,7 +21,10 @@ fn right_programs_that_use_services_are_never_accused() {
     for (workload, args) in [
         ("lin-kv --service-failure 0.1 --timeout 100", "proxy lin-kv"),
         ("seq-kv --latency 20", "proxy seq-kv"),
-        ("lin-tso --nodes a,b --no-ssh --logging-json --rate 9", "proxy lin-tso"),
+        (
+            "lin-tso --nodes a,b --no-ssh --logging-json --rate 9",
+            "proxy lin-tso",
+        ),
         ("g-counter", "g-counter"),
         ("kafka", "kafka"),
     ] {
