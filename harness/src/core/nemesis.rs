@@ -37,7 +37,7 @@ impl Core<'_> {
         self.record_fault(fault, true);
         match &fault.action {
             FaultAction::Links { links, effect } => {
-                self.router.links.disturb(index, links, *effect)
+                self.router.links.disturb(index, links, *effect);
             }
             FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.kill_node(n)),
             FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.pause_node(n)),

@@ -6,7 +6,7 @@ use workloads::RunOptions;
 use super::trial::{options, run, verdict};
 
 /// Workload, bug, and the verdict with `--lenient`.
-const HOLES: [(&str, &str, Verdict); 11] = [
+const HOLES: [(&str, &str, Verdict); 12] = [
     ("broadcast", "list-not-set", Verdict::Valid),
     ("broadcast", "invents-element", Verdict::Valid),
     ("broadcast", "first-is-deaf", Verdict::Valid),
