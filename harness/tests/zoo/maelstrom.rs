@@ -6,7 +6,7 @@ use workloads::RunOptions;
 use super::trial::{options, run, verdict};
 
 /// Workload, bug, and the verdict with `--lenient`.
-const HOLES: [(&str, &str, Verdict); 12] = [
+const HOLES: [(&str, &str, Verdict); 11] = [
     ("broadcast", "list-not-set", Verdict::Valid),
     ("broadcast", "invents-element", Verdict::Valid),
     ("broadcast", "first-is-deaf", Verdict::Valid),
@@ -16,7 +16,6 @@ const HOLES: [(&str, &str, Verdict); 12] = [
     ("g-counter", "stops-reading", Verdict::Unknown),
     ("lin-kv", "reads-null", Verdict::Valid),
     ("lin-kv", "misses-keys", Verdict::Valid),
-    ("kafka", "ignores-commits", Verdict::Valid),
     ("kafka", "ignores-commits", Verdict::Valid),
     ("kafka", "lists-log-end", Verdict::Valid),
     // Cycles are not looked for.

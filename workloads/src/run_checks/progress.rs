@@ -97,11 +97,38 @@ impl Progress {
     fn never_acknowledged(&self) -> Findings {
         let mut findings = Findings::new();
         for Required { f, kind, .. } in &self.required {
-            if let Some(tally) = self.by_f.get(*f).filter(|tally| tally.ok == 0) {
+            let tally = self.by_f.get(*f).filter(|tally| tally.ok == 0);
+            if let Some(tally) = tally.filter(|tally| !self.faults_explain(tally)) {
                 findings.add(|| tally.no_answer(kind));
             }
         }
         findings
+    }
+
+    /// Whether faults may be why nothing of a kind was acknowledged: a right program is unavailable
+    /// as long as they leave it no majority.
+    fn faults_explain(&self, tally: &Tally) -> bool {
+        let unavailable = [
+            "timeout",
+            "temporarily-unavailable",
+            "node-down",
+            "node-lost",
+        ];
+        let mut errors = tally.errors.keys();
+        self.any_fault && tally.ok == 0 && errors.all(|name| unavailable.contains(&name.as_str()))
+    }
+
+    /// What was not tested, because faults kept it from being acknowledged.
+    fn never_available(&self) -> Option<String> {
+        let is_it = |one: &&Required| {
+            let tally = self.by_f.get(one.f);
+            tally.is_some_and(|tally| self.faults_explain(tally))
+        };
+        Some(format!(
+            "Not tested: no {} was ever acknowledged, which the faults may explain. A run without \
+             --nemesis would tell.",
+            self.required.iter().find(is_it)?.kind
+        ))
     }
 
     /// What was not tested, because an operation that this run cannot do without was never issued.
@@ -274,7 +301,7 @@ impl Monitor for Progress {
         findings = findings.then(self.unanswered.take());
         let doubt = match self.cut_short {
             true => Some("The run was stopped before it could tell.".to_owned()),
-            false => self.never_asked(),
+            false => self.never_asked().or_else(|| self.never_available()),
         };
         match doubt {
             Some(doubt) if findings.is_empty() => CheckResult::unknown(Self::NAME, doubt),

@@ -239,6 +239,40 @@ fn problems_of_one_kind_and_node_are_told_once() {
 }
 
 #[test]
+fn a_program_that_faults_may_have_kept_unavailable_is_not_accused() {
+    for (error, has_fault, expected) in [
+        ("temporarily-unavailable", true, Verdict::Unknown),
+        ("temporarily-unavailable", false, Verdict::Invalid),
+        ("not-supported", true, Verdict::Invalid),
+    ] {
+        let mut run = refused(TestHistory::new(), error);
+        let fault = Event::Fault(FaultEvent {
+            time_ns: 0,
+            fault: Fault::Partition,
+            begins: true,
+            what: String::new(),
+            nodes: Vec::new(),
+        });
+        run.extend(has_fault.then_some(fault));
+        assert_eq!(named(&judge(&run), "progress").verdict, expected, "{error}");
+    }
+}
+
+/// The events of a history, and of an echo that fails with this error.
+fn refused(mut history: TestHistory, error: &str) -> Vec<Event> {
+    history.fail("n0", "echo", "b");
+    let mut run = events(history);
+    if let Some(Event::Complete(last)) = run.last_mut() {
+        last.completion.error = Some(checker::run::OpError {
+            code: None,
+            name: error.to_owned(),
+            text: String::new(),
+        });
+    }
+    run
+}
+
+#[test]
 fn availability_is_judged_when_demanded() {
     let mut history = echoed();
     history.fail("n0", "echo", "b");
@@ -260,16 +294,7 @@ fn availability_is_judged_when_demanded() {
 
 #[test]
 fn an_operation_that_the_end_of_the_run_cuts_off_is_not_unavailable() {
-    let mut history = echoed();
-    history.fail("n0", "echo", "b");
-    let mut run = events(history);
-    if let Some(Event::Complete(last)) = run.last_mut() {
-        last.completion.error = Some(checker::run::OpError {
-            code: None,
-            name: "interrupted".to_owned(),
-            text: String::new(),
-        });
-    }
+    let run = refused(echoed(), "interrupted");
     let options = RunOptions {
         availability: Some(Availability(1.0)),
         ..RunOptions::default()
