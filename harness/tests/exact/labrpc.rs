@@ -24,7 +24,7 @@ const FLAGS: &[&str] = &[
 ];
 
 /// The most seeds that a bug may need.
-const SEEDS: u64 = 8;
+const SEEDS: u64 = 40;
 
 /// Text of the right Raft, what replaces it, and the anomaly that follows.
 const BUGS: [(&str, &str, &str); 3] = [

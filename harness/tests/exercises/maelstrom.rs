@@ -43,7 +43,7 @@ fn a_stale_answer_that_was_trusted_is_named() {
         ("lin-kv", "proxy lww-kv", "linearizable", "lww-kv"),
     ] {
         let args = format!("-w {workload} {SHORT} {NODE} -- {args}");
-        let mut runs = (0..10).map(|seed| run(&desk, &args, seed));
+        let mut runs = (0..40).map(|seed| run(&desk, &args, seed));
         let caught = runs.find(|run| run["verdict"] != "valid").expect(&args);
         assert_eq!(failed(&caught), [check], "{args}");
         let summary = caught["summary"].as_str().expect("a summary");

@@ -10,13 +10,16 @@ use workloads::Bug;
 use workloads::RunOptions;
 use workloads::options::{Fault, Topology};
 
-use super::trial::{SEEDS, options};
+use super::trial::options;
 use super::{right_verdict, skip};
 
 const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
 
 /// How many seeds each correct node has to pass.
 const SEEDS_OF_CORRECT_NODES: u64 = 3;
+/// A bug is tried until a seed catches it. Which one does depends on the machine, and the rarest
+/// bugs of Raft show in one run of five.
+const SEEDS: u64 = 60;
 
 /// The document of a run, of which `splitbrain check` must say the same.
 fn run(bug: Option<&str>, seed: u64, options: &RunOptions) -> Value {

@@ -83,7 +83,7 @@ c1 -> n0  send k 42                   n0 -> c1  send_ok 1
 c2 -> n0  list_committed_offsets k    n0 -> c2  k: 1   <- 17 is not processed",
     },
     AnomalyDef {
-        name: "lost-commit",
+        name: "lost-offset",
         meaning: "The end of a log was committed after all faults were healed, and no node ever \
                   lists that offset. The usual causes are acknowledging commits without keeping \
                   them, and keeping them under another key than the one that is read.",

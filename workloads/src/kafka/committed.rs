@@ -86,7 +86,7 @@ impl Commits {
             commit.node, answer.node
         );
         Some(witnessed(
-            Anomaly::new("lost-commit", text),
+            Anomaly::new("lost-offset", text),
             &[commit, answer],
         ))
     }

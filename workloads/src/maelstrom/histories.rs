@@ -8,7 +8,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::run_checks::MAX_STEPS;
 
-/// Maximum number of possible sums of a counter that are told apart.
+/// Maximum number of possible sums of a counter that are distinguished.
 const MAX_SUMS: usize = 10_000;
 
 /// The operations that are reads, or those that are not, with their numbers.

@@ -19,10 +19,7 @@ const LOG_ROWS: usize = 2;
 /// anomaly; those of the first anomaly come first. Nodes with the same lines form a group.
 pub(super) fn stderr_of(run: &VerdictDocument, style: Style) -> String {
     let mut groups: Vec<Vec<&NodeReport>> = Vec::new();
-    let first = VerdictDocument::at_fault(&run.checks).and_then(|check| check.anomalies.first());
-    let mut nodes: Vec<&NodeReport> = concerned(run).collect();
-    nodes.sort_by_key(|node| !first.is_some_and(|first| first.nodes.contains(&node.id)));
-    for node in nodes {
+    for node in concerned(run) {
         let same = |group: &&mut Vec<&NodeReport>| {
             group[0].stderr_tail == node.stderr_tail && group[0].exit == node.exit
         };
@@ -31,6 +28,9 @@ pub(super) fn stderr_of(run: &VerdictDocument, style: Style) -> String {
             None => groups.push(vec![node]),
         }
     }
+    let first = VerdictDocument::at_fault(&run.checks).and_then(|check| check.anomalies.first());
+    let is_named = |node: &&NodeReport| first.is_some_and(|first| first.nodes.contains(&node.id));
+    groups.sort_by_key(|group| !group.iter().any(is_named));
     let shown: Vec<String> = groups
         .iter()
         .take(MAX_GROUPS)
