@@ -3,12 +3,15 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist slurm test check fmt lint deny docs demo zoo exact fuzz nightly mutants bench e2e
+.PHONY: help setup build dist slurm arm test check fmt lint deny docs demo zoo exact fuzz nightly macos portable mutants bench e2e
 
 CARGO ?= cargo
 # A fixed version, so that a new release of the tool cannot break an old commit.
 CARGO_DENY_VERSION := 0.20.2
 SPLITBRAIN := target/release/splitbrain
+# The processor that `make dist` builds for: this machine's, or aarch64.
+ARCH := $(shell uname -m)
+STATIC := -C target-feature=+crt-static
 # How often each program is repeated by `make exact`: a thousand times in all.
 REPEATS ?= 60
 # How many random histories, and how many other inputs, each test tries in `make nightly`.
@@ -23,7 +26,7 @@ FUZZ_SECONDS ?= 60
 E2E := $(filter-out generated_docs tidy zoo,$(basename $(notdir $(wildcard harness/tests/*))))
 
 help: ## List these targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-7s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 setup: ## Install what the tests use (python3, node, go, ruby, chromium, cc), or say what is missing
 	@.ci/setup
@@ -34,12 +37,24 @@ build: ## Build the binary, target/release/splitbrain
 	@$(CARGO) rustc --release --locked -p harness --bin splitbrain -- $(LINK)
 	@echo "built $(SPLITBRAIN)"
 
-dist: ## Build a static binary, its archive, a Debian package and a wheel, in dist/
+dist: ## Build a static binary, its archive, a Debian package and a wheel, in dist/ (ARCH=aarch64)
 	@.ci/setup dist
-	@$(MAKE) --no-print-directory build LINK="-C target-feature=+crt-static"
 	@rm -rf dist
+ifeq ($(ARCH),$(shell uname -m))
+	@$(MAKE) --no-print-directory build LINK="$(STATIC)"
 	@packaging/package.py $(SPLITBRAIN) dist
-	@packaging/verify dist
+else ifeq ($(ARCH),aarch64)
+	@.ci/setup cross
+	@.ci/cargo-arm rustc --release -p harness --bin splitbrain -- $(STATIC)
+	@packaging/package.py target/aarch64-unknown-linux-gnu/release/splitbrain dist
+else
+	$(error ARCH is this machine's processor, or aarch64)
+endif
+	@packaging/verify dist $(ARCH)
+
+arm: ## Build for 64-bit ARM, and test virtual time there in an emulated machine
+	@.ci/setup arm
+	@.ci/arm/run
 
 slurm: build ## Run a campaign under a real Slurm, which it installs; needs root
 	@.ci/slurm $(SPLITBRAIN)
@@ -94,10 +109,16 @@ fuzz: build ## Fuzz all readers and the rules of histories, a minute each: needs
 
 # Most tests of random histories are told how many to try when they are compiled; tests by proptest
 # that do not say a number themselves read it when they run.
-nightly: setup exact ## Try twenty times as many random histories, repeat programs: takes hours
+nightly: setup exact arm macos portable ## Try twenty times as many random histories, repeat programs: takes hours
 	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p harness --test exercises
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) $(CARGO) test --locked --release --workspace \
 		--lib --test fuzz_targets -- --include-ignored
+
+macos: ## Type-check all for macOS on ARM; nothing is linked, and `true` stands in for the C compiler
+	@.ci/elsewhere aarch64-apple-darwin
+
+portable: setup ## Run the tests as on macOS: without virtual time, sandbox and prctl, and with `ps`
+	@.ci/test --features harness/portable
 
 mutants: ## Break the checker in small ways and see which ones its tests miss (SHARD=0/100)
 	@$(CARGO) mutants --version >/dev/null 2>&1 || { echo "mutants: cargo-mutants is missing;" \

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Packs a binary of this machine's architecture: package.py BINARY DIRECTORY [archive|wheel|deb]..."""
+"""Packs a binary: package.py BINARY DIRECTORY [archive|wheel|deb]...
+
+One for another processor than this machine's needs qemu-user and the binutils for it."""
 import base64
 import gzip
 import hashlib
@@ -15,13 +17,28 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 LICENCES = sorted(ROOT.glob("LICENSE-*"))
 SUMMARY = "Finds out whether a distributed program is right"
-MACHINE = platform.machine()
-DEBIAN_MACHINE = {"x86_64": "amd64", "aarch64": "arm64"}[MACHINE]
+# By the number in an ELF header.
+MACHINES = {62: "x86_64", 183: "aarch64"}
+DEBIAN_MACHINES = {"x86_64": "amd64", "aarch64": "arm64"}
+
+
+def machine_of(binary):
+    with open(binary, "rb") as file:
+        return MACHINES[int.from_bytes(file.read(20)[18:], "little")]
+
+
+def is_foreign(binary):
+    return machine_of(binary) != platform.machine()
+
+
+def printed(binary, *args):
+    emulator = [f"qemu-{machine_of(binary)}"] if is_foreign(binary) else []
+    return subprocess.check_output([*emulator, binary, *args])
 
 
 def archive(binary, _version):
     """Its name has no version, so that the latest release has one address."""
-    path = binary.with_name(f"splitbrain-{MACHINE}-linux.tar.gz")
+    path = binary.with_name(f"splitbrain-{machine_of(binary)}-linux.tar.gz")
     with tarfile.open(path, "w:gz") as packed:
         for file in [binary, *LICENCES]:
             packed.add(file, file.name)
@@ -30,7 +47,7 @@ def archive(binary, _version):
 
 def wheel(binary, version):
     """The binary is the only script of the wheel. It is static, so it fits every libc."""
-    systems = [f"manylinux_2_17_{MACHINE}", f"musllinux_1_1_{MACHINE}"]
+    systems = [f"manylinux_2_17_{machine_of(binary)}", f"musllinux_1_1_{machine_of(binary)}"]
     name = f"splitbrain-{version}"
     tags = "".join(f"Tag: py3-none-{system}\n" for system in systems)
     files = {
@@ -58,20 +75,18 @@ def wheel(binary, version):
 
 def deb(binary, version):
     """With the manual page and completions."""
-    def printed(*args):
-        return subprocess.check_output([binary, *args])
-
+    machine = DEBIAN_MACHINES[machine_of(binary)]
     files = {
         "DEBIAN/control": (
-            f"Package: splitbrain\nVersion: {version}\nArchitecture: {DEBIAN_MACHINE}\nSection: devel\n"
+            f"Package: splitbrain\nVersion: {version}\nArchitecture: {machine}\nSection: devel\n"
             f"Priority: optional\nMaintainer: The Splitbrain authors\nSuggests: python3\nDescription: {SUMMARY}\n"
         ).encode(),
         "usr/bin/splitbrain": binary.read_bytes(),
-        "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed("man"), mtime=0),
-        "usr/share/bash-completion/completions/splitbrain": printed("completions", "bash"),
+        "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed(binary, "man"), mtime=0),
+        "usr/share/bash-completion/completions/splitbrain": printed(binary, "completions", "bash"),
         "usr/share/doc/splitbrain/copyright": b"\n".join(file.read_bytes() for file in LICENCES),
     }
-    path = binary.with_name(f"splitbrain_{version}_{DEBIAN_MACHINE}.deb")
+    path = binary.with_name(f"splitbrain_{version}_{machine}.deb")
     with tempfile.TemporaryDirectory() as scratch:
         tree = Path(scratch, "tree")
         for inner, data in files.items():
@@ -85,11 +100,12 @@ def deb(binary, version):
 def main(built, directory, *wanted):
     binary = Path(directory).resolve() / "splitbrain"
     binary.parent.mkdir(parents=True, exist_ok=True)
-    subprocess.check_call(["strip", "-o", binary, built])
-    version = subprocess.check_output([binary, "--version"], text=True).split()[1]
+    strip = f"{machine_of(built)}-linux-gnu-strip" if is_foreign(built) else "strip"
+    subprocess.check_call([strip, "-o", binary, built])
+    version = printed(binary, "--version").decode().split()[1]
     packages = [pack(binary, version) for pack in (archive, wheel, deb) if not wanted or pack.__name__ in wanted]
     sums = "".join(f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in packages)
-    binary.with_name(f"splitbrain-{MACHINE}-linux.sha256").write_text(sums)
+    binary.with_name(f"splitbrain-{machine_of(binary)}-linux.sha256").write_text(sums)
     for path in [binary, *packages]:
         print(f"{path.stat().st_size / 1e6:5.1f} MB  {directory}/{path.name}")
 

@@ -8,7 +8,7 @@ jobs:
     strategy:
       matrix:
         # One runner for each architecture.
-        runner: [ubuntu-24.04]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     steps:
       - uses: actions/checkout@v4

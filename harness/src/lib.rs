@@ -16,4 +16,5 @@ pub mod run;
 pub mod shrink;
 pub mod stop;
 pub mod supervisor;
+pub mod system;
 pub mod transcript_run;

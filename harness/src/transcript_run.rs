@@ -157,8 +157,9 @@ impl Session<'_> {
                         return ending;
                     }
                 }
-                () = sleep_until(wake) => {
-                    if Instant::now() >= self.deadline {
+                // An exit is reported when what the process left is killed, which may take long.
+                () = sleep_until(wake), if !self.processes.has_exited() => {
+                    if Instant::now() >= self.deadline && !self.processes.has_exited() {
                         return if self.complete { Ending::Stopped } else { Ending::TimedOut };
                     }
                 }

@@ -140,7 +140,8 @@ fn compile(refusals: Vec<Refusal>, errno: i32) -> Result<BpfProgram, BackendErro
     .try_into()
 }
 
-/// On x86-64 every call has a second number, which the library does not know.
+/// On x86-64 every call has a second number, which the library does not know. Other processors
+/// have no numbers so high, and refuse them in the same way.
 fn without_x32() -> [sock_filter; 3] {
     let steps = [
         (libc::BPF_LD | libc::BPF_ABS, 0, 0),

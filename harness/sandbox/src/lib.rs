@@ -8,43 +8,54 @@
 //! - `mounts`, `ruleset`: that view as a mount namespace, and for Landlock.
 //! - `namespaces`: the processes that a pid namespace needs.
 //! - `filter`: seccomp. `limits`: resources and capabilities.
+//! - `linux`: all of it together. `absent`: what other systems have in its place.
 #![expect(
     unsafe_code,
     reason = "between fork and exec only raw calls are allowed"
 )]
-#![expect(
-    clippy::cast_lossless,
-    reason = "`call!` casts numbers and pointers alike"
+#![cfg_attr(
+    target_os = "linux",
+    expect(
+        clippy::cast_lossless,
+        reason = "`call!` casts numbers and pointers alike"
+    )
 )]
 
-/// A system call, with its error. It neither allocates nor locks.
-macro_rules! call {
-    ($name:ident $(, $arg:expr)*) => {
-        // SAFETY: callers pass numbers, and pointers to memory that outlives the call.
-        match unsafe { libc::syscall(libc::$name $(, $arg as libc::c_long)*) } {
-            -1 => Err(std::io::Error::last_os_error()),
-            result => Ok(result as libc::c_int),
-        }
-    };
+// Arguments of system calls are taken for 64 bits, and seccompiler reads them as little-endian.
+cfg_if::cfg_if! {
+    if #[cfg(all(
+        target_os = "linux",
+        target_pointer_width = "64",
+        target_endian = "little",
+        not(feature = "portable"),
+    ))] {
+        #[macro_use]
+        mod linux;
+        mod filter;
+        mod layers;
+        mod limits;
+        mod mounts;
+        mod namespaces;
+        mod ruleset;
+        mod view;
+
+        pub use linux::{EXISTS, Sandbox};
+        use linux::{c_path, write};
+        pub use namespaces::{Forked, Init};
+    } else {
+        mod absent;
+        #[expect(dead_code, reason = "nothing is enforced")]
+        mod layers;
+        #[expect(dead_code, reason = "nothing is enforced")]
+        mod view;
+
+        pub use absent::{EXISTS, Sandbox};
+    }
 }
 
-mod filter;
-mod layers;
-mod limits;
-mod mounts;
-mod namespaces;
-mod ruleset;
-mod view;
-
-use std::ffi::{CStr, CString};
-use std::io;
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 
 pub use layers::Layers;
-pub use namespaces::{Forked, Init};
 pub use view::{Access, View};
 
 /// What a program may do.
@@ -62,104 +73,7 @@ pub struct Policy {
     pub memory_bytes: u64,
 }
 
-/// Everything that one process needs to confine itself.
-#[derive(Debug)]
-pub struct Sandbox {
-    namespaces: Option<(namespaces::Namespaces, mounts::Mounts)>,
-    directory: CString,
-    limits: limits::Limits,
-    ruleset: Option<ruleset::Ruleset>,
-    filters: Vec<seccompiler::BpfProgram>,
-}
-
-impl Sandbox {
-    /// Prepares these layers.
-    ///
-    /// # Errors
-    /// When the kernel refuses a ruleset, or seccomp does not know the processor.
-    pub fn new(policy: &Policy, layers: Layers) -> io::Result<Self> {
-        let namespaces = || {
-            (
-                namespaces::Namespaces::new(policy),
-                mounts::Mounts::new(&policy.view, layers),
-            )
-        };
-        Ok(Self {
-            namespaces: layers.namespaces.then(namespaces),
-            directory: c_path(&policy.directory),
-            limits: limits::Limits::new(policy, layers),
-            ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
-            filters: filter::filters(policy, layers).map_err(io::Error::other)?,
-        })
-    }
-
-    /// Whether the view is enforced.
-    #[must_use]
-    pub fn confines_files(&self) -> bool {
-        self.namespaces.is_some() || self.ruleset.is_some()
-    }
-
-    /// Makes a command run in the sandbox. With namespaces the spawned process stays outside: it is
-    /// the program's parent, shares its process group, and ends as the program does.
-    pub fn wrap(self, command: &mut Command) {
-        let enter = move || {
-            if let Some((namespaces, _)) = &self.namespaces {
-                namespaces.enter_as_child()?;
-            }
-            self.confine()
-        };
-        // SAFETY: both functions make system calls only.
-        unsafe { command.pre_exec(enter) };
-    }
-
-    /// Forks a child of this process into the namespaces, as a tracer needs it. The child goes on
-    /// with [`Self::confine`].
-    ///
-    /// # Errors
-    /// When there are no more processes or namespaces.
-    ///
-    /// # Safety
-    /// The child may only make system calls, until it executes a program or exits.
-    pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<Forked> {
-        match sandbox.and_then(|sandbox| sandbox.namespaces.as_ref()) {
-            Some((namespaces, _)) => namespaces.fork(),
-            None => Ok(match namespaces::fork(0)? {
-                0 => Forked::Child,
-                child => Forked::Parent { child, init: None },
-            }),
-        }
-    }
-
-    /// Confines the child of [`Self::fork`], for good.
-    ///
-    /// # Errors
-    /// That of the first system call that fails. The program must not be executed then.
-    pub fn confine(&self) -> io::Result<()> {
-        self.limits.apply()?;
-        if let Some((_, mounts)) = &self.namespaces {
-            mounts.apply()?;
-        }
-        call!(SYS_chdir, self.directory.as_ptr())?;
-        limits::drop_privileges()?;
-        if let Some(ruleset) = &self.ruleset {
-            ruleset.apply()?;
-        }
-        self.filters.iter().try_for_each(|one| filter::apply(one))
-    }
-}
-
-/// A path with a zero byte names no file, and neither does the empty one.
-fn c_path(path: &Path) -> CString {
-    CString::new(path.as_os_str().as_bytes()).unwrap_or_default()
-}
-
-/// Writes a file of the kernel.
-fn write(path: &CStr, text: &[u8]) -> io::Result<()> {
-    let file = call!(SYS_openat, libc::AT_FDCWD, path.as_ptr(), libc::O_WRONLY)?;
-    let written = call!(SYS_write, file, text.as_ptr(), text.len());
-    call!(SYS_close, file).and(written).map(drop)
-}
-
 fn is_root() -> bool {
-    matches!(call!(SYS_getuid), Ok(0))
+    // SAFETY: it has no arguments, and cannot fail.
+    unsafe { libc::getuid() == 0 }
 }

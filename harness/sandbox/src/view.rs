@@ -16,6 +16,8 @@ const STREAMS: [(&str, &str); 4] = [
     ("stdout", "fd/1"),
     ("stderr", "fd/2"),
 ];
+/// `S_IROTH`, whose type differs between systems.
+const OTHERS_READ: u32 = 0o004;
 /// Maximum number of symbolic links in a path, as in the kernel.
 const MAX_LINKS: u32 = 40;
 
@@ -72,7 +74,7 @@ impl View {
     fn hide_unreadable(&mut self, dir: &Path) {
         for entry in entries(dir) {
             match entry.metadata() {
-                Ok(file) if file.mode() & libc::S_IROTH == 0 => {
+                Ok(file) if file.mode() & OTHERS_READ == 0 => {
                     self.set(Access::Hidden, [entry.path()]);
                 }
                 Ok(file) if file.is_dir() => self.hide_unreadable(&entry.path()),

@@ -6,7 +6,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use nix::sys::prctl::set_pdeathsig;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getppid};
 use serde::Serialize;
@@ -112,7 +111,7 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> Pool<T, R> {
 pub fn join_pool(command: i32, dir: &Path) -> io::Result<File> {
     let hold = File::open(dir)?;
     let _ = hold.lock_shared();
-    set_pdeathsig(Signal::SIGTERM)?;
+    crate::system::terminate_with_parent()?;
     match getppid().as_raw() == command {
         true => Ok(hold),
         false => Err(io::Error::other("the command of this worker has ended")),

@@ -6,7 +6,7 @@ use results::Exit;
 
 use super::Failure;
 use super::output::Output;
-use crate::supervisor::{Limits, Supervisor};
+use crate::system::{self, Process};
 
 /// Interpreters that student programs often need, and the package that has them.
 const INTERPRETERS: &[(&str, &str)] = &[
@@ -21,10 +21,8 @@ pub(super) fn run(output: &Output) -> Result<Exit, Failure> {
     let mut rows = vec![("cores".to_owned(), cores.to_string())];
     rows.extend(time());
     rows.extend(sandbox());
-    rows.extend([
-        ("orphans".to_owned(), orphans()),
-        ("open files".to_owned(), open_files()),
-    ]);
+    rows.extend(orphans());
+    rows.push(row("open files", &open_files()));
     rows.extend(
         INTERPRETERS
             .iter()
@@ -34,13 +32,18 @@ pub(super) fn run(output: &Output) -> Result<Exit, Failure> {
     Ok(Exit::Valid)
 }
 
+fn row(what: &str, here: &str) -> (String, String) {
+    (what.to_owned(), here.to_owned())
+}
+
 /// Which clock runs can have, and what keeps them from being exact.
 fn time() -> Vec<(String, String)> {
-    let row = |what: &str, here: &str| (what.to_owned(), here.to_owned());
     let abilities = match vtime::probe() {
         Ok(abilities) => abilities,
         Err(vtime::Error::Unavailable { what, hint }) => {
-            return vec![row("time", "real only"), row("", &what), row("", &hint)];
+            let means = "real only: a run takes as long as it lasts, and a seed does not repeat it, \
+                         as replay and shrink need; there is no --nemesis skew";
+            return vec![row("time", means), row("", &what), row("", &hint)];
         }
         Err(error) => return vec![row("time", &format!("real only: {error}"))],
     };
@@ -80,11 +83,22 @@ fn time() -> Vec<(String, String)> {
 /// How far programs can be confined, and how to get what is missing.
 fn sandbox() -> Vec<(String, String)> {
     let layers = sandbox::Layers::probe();
+    let level = row(
+        "sandbox",
+        &crate::confine::described(layers, false).to_string(),
+    );
+    if !sandbox::EXISTS {
+        let means = "this system has none: programs have your rights, and no limits of memory, \
+                     processes or files. Run those of strangers in a Linux container";
+        return vec![level, row("", means)];
+    }
     let is_open = |what| layers.open().contains(&what);
     let advice = [
         (
             !layers.namespaces,
-            "no namespaces: they need Linux 5.12; in Docker --privileged; on Ubuntu \
+            "no namespaces: they need Linux 5.12; in Docker add --security-opt \
+             seccomp=unconfined --security-opt systempaths=unconfined --security-opt \
+             apparmor=unconfined; on Ubuntu \
              sysctl kernel.apparmor_restrict_unprivileged_userns=0",
         ),
         (
@@ -107,27 +121,28 @@ fn sandbox() -> Vec<(String, String)> {
     let lacking = advice
         .into_iter()
         .filter(|(is_so, _)| *is_so)
-        .map(|(_, what)| (String::new(), what.to_owned()));
-    let level = crate::confine::described(layers, false).to_string();
-    [("sandbox".to_owned(), level)]
-        .into_iter()
-        .chain(lacking)
-        .collect()
+        .map(|(_, what)| row("", what));
+    [level].into_iter().chain(lacking).collect()
 }
 
 /// Whether processes that leave their group can still be found and killed.
-fn orphans() -> String {
-    let here = std::env::temp_dir();
-    let (events, _) = tokio::sync::mpsc::channel(1);
-    let program = crate::supervisor::Program {
-        bin: "true".into(),
-        args: vec![],
-        ..Default::default()
+fn orphans() -> Vec<(String, String)> {
+    let found = match (
+        system::adopt_orphans(),
+        Process::read(nix::unistd::getpid()),
+    ) {
+        (Err(error), _) => &format!("children of nodes that detach may survive: {error}"),
+        (_, None) => "children of nodes may survive: processes cannot be listed (/proc, ps)",
+        _ if system::IS_LINUX => "children of nodes are found and killed, also those that detach",
+        _ => "children of nodes are found and killed; one that detaches, if ps shows its variables",
     };
-    match Supervisor::new(&program, &here, &[], Limits::default(), events) {
-        Ok(_) => "children of nodes are found and killed, also those that detach".to_owned(),
-        Err(error) => format!("children of nodes that detach may survive: {error}"),
-    }
+    let lacking = [
+        "after a SIGKILL to Splitbrain nodes run on, until they read the end of their stdin",
+        "--cpu-limit does not count the children of a node that have ended",
+    ];
+    let lacking = lacking.into_iter().filter(|_| !system::IS_LINUX);
+    let lacking = lacking.map(|what| row("", what));
+    [row("orphans", found)].into_iter().chain(lacking).collect()
 }
 
 /// Every node needs three pipes.
@@ -153,6 +168,9 @@ fn interpreter(program: &str, package: &str) -> (String, String) {
         .output();
     let text = match version {
         Ok(out) if out.status.success() => String::from_utf8_lossy(&out.stdout).trim().to_owned(),
+        _ if std::env::consts::OS == "macos" => {
+            format!("not here; programs that need it: brew install {program}")
+        }
         _ => format!("not here; programs that need it: apt-get install {package}"),
     };
     (program.to_owned(), text)

@@ -42,7 +42,8 @@ impl Interrupts {
             ),
         ];
         for (kind, exit, reason) in kinds {
-            if is_ignored(kind) {
+            // What was inherited as ignored, as under `nohup`, stays so.
+            if crate::system::ignores(kind.as_raw_value()) {
                 continue;
             }
             let mut signals = signal(kind)?;
@@ -80,13 +81,4 @@ impl Interrupts {
             .into_iter()
             .find(|e| e.code() == code)
     }
-}
-
-/// Whether this process inherited the signal as ignored, as under `nohup`: then it stays ignored.
-fn is_ignored(kind: SignalKind) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-    let bit = 1_u64 << (kind.as_raw_value() - 1);
-    mask.is_some_and(|mask| mask & bit != 0)
 }

@@ -125,6 +125,9 @@ mod tests {
 
     #[test]
     fn our_own_ports_are_found() {
+        if !crate::system::IS_LINUX {
+            return crate::supervisor::tests::skip::note("only Linux lists a process's sockets");
+        }
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
         let address = listener.local_addr().expect("an address");
         let found = listening(&[Pid::this()]).expect("is known here");

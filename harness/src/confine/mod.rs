@@ -89,8 +89,7 @@ impl SandboxFlags {
                 open.join(", ")
             ));
         }
-        // Other processes of the user then reach neither its memory nor its descriptors.
-        nix::sys::prctl::set_dumpable(false).map_err(|error| error.to_string())
+        crate::system::hide_memory().map_err(|error| error.to_string())
     }
 }
 

@@ -5,7 +5,7 @@
 
 use super::process_table::ProcessTable;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
 /// The latest process table.
@@ -17,9 +17,14 @@ pub(super) struct ProcessTableCache {
 impl ProcessTableCache {
     /// Returns a table whose reading began after this call.
     pub(super) async fn take(&self) -> Arc<ProcessTable> {
+        self.not_older_than(Duration::ZERO).await
+    }
+
+    /// Returns a table whose reading began less than `age` before this call.
+    pub(super) async fn not_older_than(&self, age: Duration) -> Arc<ProcessTable> {
         let asked = Instant::now();
         let mut latest = self.latest.lock().await;
-        if let Some((_, table)) = latest.as_ref().filter(|(begun, _)| *begun > asked) {
+        if let Some((_, table)) = latest.as_ref().filter(|(begun, _)| *begun + age > asked) {
             return Arc::clone(table);
         }
         let begun = Instant::now();

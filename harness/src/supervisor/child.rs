@@ -1,11 +1,11 @@
-//! Preparation of a new process between fork and exec. The only unsafe code of this crate.
+//! Preparation of a new process between fork and exec.
 #![expect(
     unsafe_code,
     reason = "code that runs between fork and exec cannot be safe Rust"
 )]
 
 use nix::sys::signal::{SigHandler, Signal, signal};
-use nix::unistd::{Pid, getpid, setsid};
+use nix::unistd::{Pid, getpid, getppid, setsid};
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -37,22 +37,11 @@ fn set_up_child(harness: Pid) -> io::Result<()> {
         // SAFETY: the default disposition is no handler, so there is no handler to be unsound.
         unsafe { signal(number, SigHandler::SigDfl) }?;
     }
-    die_with_parent(harness)
-}
-
-#[cfg(target_os = "linux")]
-fn die_with_parent(harness: Pid) -> io::Result<()> {
-    nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)?;
+    crate::system::die_with_parent()?;
     // The harness may have died before the line above.
-    if nix::unistd::getppid() == harness {
+    if getppid() == harness {
         Ok(())
     } else {
         Err(nix::errno::Errno::ESRCH.into())
     }
-}
-
-/// Other systems have no parent-death signal; the node sees the end of its stdin.
-#[cfg(not(target_os = "linux"))]
-fn die_with_parent(_harness: Pid) -> io::Result<()> {
-    Ok(())
 }

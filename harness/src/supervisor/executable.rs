@@ -6,6 +6,8 @@ use std::io::Read;
 use std::path::Path;
 
 const ELF: &[u8] = b"\x7fELF";
+/// The formats of macOS: for one processor, and universal.
+const MACH_O: [&[u8]; 2] = [b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba"];
 
 /// The program that a first line (after `#!`) names, if it is not installed.
 pub(super) fn missing_interpreter(line: &str) -> Option<String> {
@@ -28,7 +30,10 @@ pub(super) fn can_run(head: &[u8]) -> bool {
     if is_text(head) {
         return false;
     }
-    if !cfg!(target_os = "linux") || has_format_handlers() {
+    if std::env::consts::OS == "macos" {
+        return MACH_O.iter().any(|magic| head.starts_with(magic));
+    }
+    if has_format_handlers() {
         return true;
     }
     match (elf_machine(head), own_machine()) {

@@ -3,16 +3,17 @@
 //! A process belongs to a node if it
 //! - is in the session or process group of the node's first process (the leader), or
 //! - descends from the leader or from another member, or
-//! - was orphaned and adopted by the harness (a child subreaper), and carries the node's mark in
-//!   its environment. The mark is unique among all supervisors of all harnesses, so that one never
-//!   kills another's processes.
+//! - was orphaned, and carries the node's mark in its environment. The mark is unique among all
+//!   supervisors of all harnesses, so that one never kills another's processes.
+//!
+//! On Linux the harness is a child subreaper: it adopts orphans, and reaps them.
 //!
 //! Not found: an orphan that left the session and was executed with an emptied environment. A
 //! daemon that exits before any sweep sees it stays a zombie until the harness ends, because a
 //! zombie has no environment.
 //!
-//! If the harness is killed by SIGKILL, nothing is swept. Leaders die with it (`child`), and their
-//! children see the end of their stdin.
+//! If the harness is killed by SIGKILL, nothing is swept. On Linux leaders die with it (`child`);
+//! all others see the end of their stdin.
 
 #![expect(
     clippy::disallowed_methods,
@@ -20,16 +21,14 @@
 )]
 
 use super::census::ProcessTableCache;
-use super::process_table::{Process, ProcessTable, TICKS_PER_SECOND};
+use super::process_table::ProcessTable;
+use crate::system::Process;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::{Pid, getpid};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
-
-/// The environment variable that marks the processes of a node.
-pub(super) const MARK: &str = "SPLITBRAIN_NODE";
 
 /// Maximum time to wait for a process that cannot be killed (stuck in the kernel).
 const SWEEP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -39,7 +38,6 @@ const SWEEP_INTERVAL: Duration = Duration::from_millis(2);
 #[derive(Debug)]
 pub(super) struct Family {
     leader: Pid,
-    leader_start_ticks: u64,
     /// The leader's exit was collected, so its process id may be reused.
     leader_reaped: bool,
     mark: String,
@@ -49,12 +47,10 @@ pub(super) struct Family {
 }
 
 impl Family {
-    /// `mark` is the whole entry, `NAME=value`. Call it right after spawning the leader.
+    /// `mark` is the whole entry, `NAME=value`.
     pub(super) fn new(leader: Pid, mark: String) -> Self {
-        let leader_start_ticks = Process::read(leader).map_or(0, |process| process.start_ticks);
         Self {
             leader,
-            leader_start_ticks,
             leader_reaped: false,
             mark,
             killed: BTreeSet::new(),
@@ -78,10 +74,10 @@ impl Family {
 
     /// Processor time of the leader and of every member in `table`.
     pub(super) fn cpu(&self, table: &ProcessTable) -> Duration {
-        let leader = (!self.leader_reaped).then(|| Process::read(self.leader));
-        let all = leader.flatten().into_iter().chain(self.members(table));
-        let ticks: u64 = all.map(|process| process.cpu_ticks).sum();
-        Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND)
+        let is_leader = |child: &&Process| child.pid == self.leader && !self.leader_reaped;
+        let leader = table.children(getpid()).iter().find(is_leader).copied();
+        let all = leader.into_iter().chain(self.members(table));
+        all.map(|process| process.cpu).sum()
     }
 
     /// Sends a signal to the leader's process group.
@@ -98,7 +94,7 @@ impl Family {
         let members = self.members(table);
         self.signal_group(Signal::SIGKILL);
         for member in &members {
-            self.killed.insert((member.pid, member.start_ticks));
+            self.killed.insert((member.pid, member.start));
             if member.state == 'Z' && member.parent == getpid() {
                 let _ = waitpid(member.pid, Some(WaitPidFlag::WNOHANG));
             } else if member.is_current() {
@@ -126,35 +122,31 @@ impl Family {
             }
     }
 
-    /// All members except the leader.
+    /// All members except the leader. If that was reaped, `table` must have been read afterwards.
     fn members(&self, table: &ProcessTable) -> Vec<Process> {
-        let leader_pid_reused = table
-            .children(getpid())
-            .iter()
-            .any(|child| self.reuses_leader_pid(child));
+        let has_leaders_id = |process: &Process| process.pid == self.leader;
+        let leader_pid_reused = self.leader_reaped && table.possible_orphans().any(has_leaders_id);
         let mut members = match self.leader_reaped {
             true => Vec::new(),
             false => table.descendants(self.leader),
         };
-        for child in table.children(getpid()) {
-            if child.pid != self.leader && self.adopted(child, !leader_pid_reused) {
-                members.push(*child);
-                members.extend(table.descendants(child.pid));
+        for orphan in table.possible_orphans() {
+            if orphan.pid != self.leader && self.claims(orphan, !leader_pid_reused) {
+                members.push(*orphan);
+                members.extend(table.descendants(orphan.pid));
             }
         }
+        // Where any process may be an orphan, descendants are found twice.
+        let mut seen = BTreeSet::new();
+        members.retain(|member| seen.insert(member.pid));
         members
     }
 
-    /// Whether a child of the harness, not the leader, belongs to this family.
-    fn adopted(&self, child: &Process, leader_id_is_ours: bool) -> bool {
-        self.killed.contains(&(child.pid, child.start_ticks))
-            || (leader_id_is_ours && (child.session == self.leader || child.group == self.leader))
-            || child.has_in_environment(&self.mark)
-    }
-
-    /// Whether another process reuses the leader's process id.
-    fn reuses_leader_pid(&self, process: &Process) -> bool {
-        process.pid == self.leader && process.start_ticks != self.leader_start_ticks
+    /// Whether a process, not the leader, belongs to this family whatever its parent is.
+    fn claims(&self, process: &Process, leader_id_is_ours: bool) -> bool {
+        self.killed.contains(&(process.pid, process.start))
+            || (leader_id_is_ours && [process.session, process.group].contains(&self.leader))
+            || process.has_mark(&self.mark)
     }
 }
 
@@ -167,16 +159,4 @@ pub(super) async fn sweep_until_gone(
     while !sweep(&*tables.take().await) && Instant::now() < deadline {
         tokio::time::sleep(SWEEP_INTERVAL).await;
     }
-}
-
-/// Makes orphaned descendants children of the harness, so that they can be found and reaped.
-#[cfg(target_os = "linux")]
-pub(super) fn adopt_orphans() -> nix::Result<()> {
-    nix::sys::prctl::set_child_subreaper(true)
-}
-
-/// On other systems orphans go to init, and only process groups can be killed.
-#[cfg(not(target_os = "linux"))]
-pub(super) fn adopt_orphans() -> nix::Result<()> {
-    Ok(())
 }

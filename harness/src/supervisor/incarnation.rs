@@ -2,7 +2,7 @@
 
 use super::census::ProcessTableCache;
 use super::event::{Exit, ExitStatus, NodeEventKind, Reporter};
-use super::family::{Family, MARK, sweep_until_gone};
+use super::family::{Family, sweep_until_gone};
 use super::lifecycle::{Lifecycle, Step};
 use super::outbox::Outbox;
 use super::process_table::ProcessTable;
@@ -10,6 +10,7 @@ use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
 use super::{Setting, child, lock};
 use crate::confine::environment;
+use crate::system::MARK;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::io;
@@ -111,7 +112,8 @@ impl Incarnation {
                 reason = "nothing tells when it is used up"
             )]
             tokio::time::sleep(CPU_INTERVAL).await;
-            let table = tables.take().await;
+            // One table serves all nodes.
+            let table = tables.not_older_than(CPU_INTERVAL).await;
             let body = lock(&self.body);
             if body.family.as_ref().is_some_and(|f| f.cpu(&table) >= limit) {
                 return;

@@ -98,7 +98,8 @@ impl Supervisor {
         limits: Limits,
         events: mpsc::Sender<NodeEvent>,
     ) -> io::Result<Self> {
-        family::adopt_orphans()?;
+        // qemu-user refuses it. Then only children that detach are lost, as `doctor` says.
+        let _refused = crate::system::adopt_orphans();
         let here = std::env::current_dir()?;
         let nodes_dir = here.join(nodes_dir);
         let nodes = node_ids
@@ -181,7 +182,9 @@ impl Supervisor {
     /// Kills the node with all the processes it started; `Exited` follows. Output written before
     /// may still arrive. False if there is nothing to kill.
     pub fn kill(&mut self, node: usize) -> bool {
-        self.nodes[node].kill(&ProcessTable::read())
+        // `ps` would hold up all nodes. The group is killed now, and the rest after its exit.
+        let table = crate::system::IS_LINUX.then(ProcessTable::read);
+        self.nodes[node].kill(&table.unwrap_or_default())
     }
 
     /// Stops the node's process group with SIGSTOP. False unless it is running.

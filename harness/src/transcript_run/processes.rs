@@ -10,7 +10,7 @@ use results::run_dir::remove_tree;
 use tokio::sync::mpsc;
 use workloads::transcript::Case;
 
-use crate::supervisor::{Limits, NodeEvent, NodeEventKind, Program, Supervisor};
+use crate::supervisor::{Lifecycle, Limits, NodeEvent, NodeEventKind, Program, Supervisor};
 
 /// One process for each node of a case, or a single one.
 pub(super) struct Processes(pub(super) Vec<Process>);
@@ -54,6 +54,12 @@ impl Processes {
             })
         });
         all.collect::<io::Result<_>>().map(Self)
+    }
+
+    /// Whether one of them has exited, reported or not.
+    pub(super) fn has_exited(&self) -> bool {
+        let mut lifecycles = self.0.iter().map(|process| process.supervisor.lifecycle(0));
+        lifecycles.any(|lifecycle| lifecycle == Some(Lifecycle::Exited))
     }
 
     /// The next event, with the number of its process.

@@ -1,7 +1,6 @@
 //! The suite `quorum-kv-http`, as `grade --bin` runs it: the reference passes every item, and each
 //! bug of the zoo is caught by the items that are said to catch it.
 
-use std::io::Write as _;
 use std::path::Path;
 use std::process::Command;
 
@@ -72,7 +71,7 @@ fn the_reference_passes_every_item_for_all_points() {
 #[ignore = "compiles"]
 fn the_reference_in_go_passes_every_item_too() {
     if Command::new("go").arg("version").output().is_err() {
-        return skipped("cluster http_suite: go is not installed");
+        return crate::skip::note("go is not installed");
     }
     let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../nodes/programs/quorum-go");
     let place = tempfile::tempdir().expect("a directory");
@@ -84,18 +83,6 @@ fn the_reference_in_go_passes_every_item_too() {
     let output = command.output().expect("a process");
     let document: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     assert_eq!(document["points"], 100, "{document:#}");
-}
-
-/// Notes what could not be tested here.
-fn skipped(what: &str) {
-    if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
-        let file = std::fs::OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(path);
-        let mut file = file.expect("the list of what was skipped");
-        writeln!(file, "SKIPPED: {what}").expect("noted");
-    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Programs that listen somewhere else than they have to: what they are told.
 
-use crate::scene::Scene;
+use crate::scene::{Scene, has_proc};
 
 /// What a server is told that is run with this program.
 fn told(name: &str, program: &str) -> (String, Scene) {
@@ -18,6 +18,9 @@ fn told(name: &str, program: &str) -> (String, Scene) {
 
 #[test]
 fn a_program_that_does_not_read_its_port_is_told_where_it_listens() {
+    if !has_proc() {
+        return;
+    }
     // It is a child of what was started that listens.
     let (told, scene) = told(
         "other-port",
@@ -38,6 +41,9 @@ fn a_program_that_does_not_read_its_port_is_told_where_it_listens() {
 
 #[test]
 fn a_program_that_listens_on_another_address_is_told_on_which() {
+    if !has_proc() {
+        return;
+    }
     let (told, scene) = told(
         "other-address",
         "import os, socket, threading\n\

@@ -6,6 +6,8 @@ mod listening;
 mod nothing_left;
 mod scene;
 mod shipped;
+#[path = "../exact/skip.rs"]
+mod skip;
 mod suite;
 mod workload;
 
@@ -155,6 +157,9 @@ fn eight_clusters_at_once_do_not_meet() {
 
 #[test]
 fn an_interrupted_cluster_leaves_no_process() {
+    if !scene::has_proc() {
+        return;
+    }
     // The client of this one waits for ever.
     let mut scene = Scene::new("interrupted", &[]);
     scene.write(

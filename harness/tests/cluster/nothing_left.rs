@@ -8,7 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::scene::Scene;
+use crate::scene::{Scene, has_proc};
 
 /// Listens, with a child that listens too and a daemon that has left the session and its directory;
 /// does what END says when somebody has connected.
@@ -121,18 +121,27 @@ fn listened_on() -> BTreeSet<u16> {
 
 #[test]
 fn after_a_right_run() {
+    if !has_proc() {
+        return;
+    }
     let verdict = Clutter::that("right", "left-right").run();
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
 }
 
 #[test]
 fn after_a_wrong_run() {
+    if !has_proc() {
+        return;
+    }
     let verdict = Clutter::that("wrong", "left-wrong").run();
     assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
 }
 
 #[test]
 fn after_a_crash() {
+    if !has_proc() {
+        return;
+    }
     let verdict = Clutter::that("crash", "left-crash").run();
     let crash = &verdict["checks"][1]["anomalies"][0];
     assert_eq!(crash["type"], "exited-early", "{verdict:#}");
@@ -140,6 +149,9 @@ fn after_a_crash() {
 
 #[test]
 fn after_a_signal() {
+    if !has_proc() {
+        return;
+    }
     for signal in [Signal::SIGINT, Signal::SIGTERM] {
         let clutter = Clutter::that("wait", &format!("left-{signal}"));
         let run = clutter.scene.start();

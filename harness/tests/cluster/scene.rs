@@ -148,6 +148,15 @@ impl Scene {
     }
 }
 
+/// Whether there is a `/proc` to find processes by; if not, the test is noted as skipped.
+pub(crate) fn has_proc() -> bool {
+    let is_there = Path::new("/proc/self").exists();
+    if !is_there {
+        crate::skip::note("there is no /proc");
+    }
+    is_there
+}
+
 fn working_in(directory: &Path) -> Vec<i32> {
     let entries = fs::read_dir("/proc").expect("processes").flatten();
     let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());

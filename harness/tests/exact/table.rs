@@ -87,6 +87,11 @@ divergence is a second journal. *A run* is the median time of such a run without
 minute* that of 60 virtual seconds without faults in which three nodes gossip every 100 ms and do
 nothing else.
 
+These figures are of Linux on x86-64. On ARM, also in a Mac's container, programs are meant to
+repeat as well, but that was only tried in an emulator (`make arm`): no ARM processor and no Mac
+could be used. On macOS itself and on other processors runs are in real time, and nothing repeats
+([what runs where](install.md#what-was-tried)).
+
 ";
 
 const COLUMNS: &str = "\

@@ -38,24 +38,37 @@ fn the_pages_about_campaigns_and_results_are_true() {
     }
 }
 
+/// Most bugs show with the first seed, so only the others get all the seeds of the file.
 #[test]
 #[ignore = "takes a minute; `make test` runs it"]
 fn a_campaign_over_the_zoo_finds_every_bug() {
     let Some(desk) = Desk::new() else { return };
-    let found = desk.json("campaign $ROOT/nodes/zoo.toml");
-    let cells = found["cells"].as_array().expect("cells");
-    assert_eq!(found["void"], false, "{}", found["summary"]);
-    for node in nodes::NODES.iter().filter(|node| node.name != "raft") {
-        for bug in &workloads::workload_by_name(node.name)
-            .expect("a workload")
-            .bugs
-        {
-            let mut own = cells
-                .iter()
-                .filter(|cell| cell["workload"] == bug.node && cell["program"] == bug.name);
-            assert!(own.any(|cell| cell["verdict"] == "invalid"), "{bug:?}");
+    let nodes = nodes::NODES.iter().filter(|node| node.name != "raft");
+    let workloads = nodes.map(|node| workloads::workload_by_name(node.name).expect("a workload"));
+    let mut escaped: Vec<_> = workloads.flat_map(|workload| &workload.bugs).collect();
+    let whole = desk.text("cat $ROOT/nodes/zoo.toml");
+    let mut file = whole.replace("seeds = 8", "seeds = 1");
+    for name in ["first", "others"] {
+        desk.write("zoo.toml", &file);
+        let found = desk.json(&format!("campaign zoo.toml --out {name}"));
+        assert_eq!(found["void"], false, "{}", found["summary"]);
+        let cells = found["cells"].as_array().expect("cells");
+        escaped.retain(|bug| {
+            let names = [bug.name.to_owned(), format!("{}-{}", bug.node, bug.name)];
+            let mut own = cells.iter().filter(|cell| {
+                cell["workload"] == bug.node && names.iter().any(|name| cell["program"] == **name)
+            });
+            !own.any(|cell| cell["verdict"] == "invalid")
+        });
+        file = whole.replace("zoo = true", "");
+        for workloads::Bug { node, name, .. } in &escaped {
+            file += &format!(
+                "[[program]]\nname = '{node}-{name}'\nbin = 'splitbrain'\nworkloads = ['{node}']\n\
+                 args = ['node', '{node}', '--bug', '{name}']\n"
+            );
         }
     }
+    assert!(escaped.is_empty(), "{escaped:?}");
 }
 
 /// As many kills as `KILLS` says; every other one hits the workers too.
@@ -119,7 +132,9 @@ fn a_budget_in_time_leaves_runs_out_and_changes_none() {
 
 #[test]
 fn controls_do_not_count_but_can_make_it_void() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     for (head, expected) in [
         (
             "must_fail = 'wrong'",
@@ -162,7 +177,9 @@ fn a_solid_failure_is_shrunk_and_a_flaky_one_is_named() {
 
 #[test]
 fn the_commands_for_gitlab_shard_and_merge() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     desk.write("c.toml", &counters("seeds = 2"));
     let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
         job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }

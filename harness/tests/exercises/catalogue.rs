@@ -47,7 +47,9 @@ fn right_programs_pass_and_wrong_ones_fail_by_their_checks() {
 
 #[test]
 fn the_same_templates_serve_a_store_over_http() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     let run = format!(
         "cluster {HERE}/files/quorum-kv-http.toml --bin python3 -- {HERE}/programs/http_store.py"
     );

@@ -33,7 +33,9 @@ fn thirty_submissions_get_the_points_that_they_deserve() {
 
 #[test]
 fn a_build_that_never_ends_costs_its_own_row() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     desk.write("all/a/make", "sleep 1000");
     desk.write(
         "all/b/make",
@@ -70,7 +72,9 @@ fn a_grader_that_is_killed_has_written_the_points_so_far() {
 
 #[test]
 fn the_action_lets_no_program_give_commands() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     desk.write(
         "evil",
         "#!/bin/sh\nprintf '::notice::mine\\n##[error]mine\\n' | tee /dev/stderr; exit 1",

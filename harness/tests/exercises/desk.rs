@@ -15,8 +15,18 @@ pub(crate) struct Desk {
 }
 
 impl Desk {
-    /// None, and the test is skipped, without Python.
+    /// None, and the test is skipped, without Python or virtual time: in real time its runs would
+    /// take minutes, and not repeat.
     pub(crate) fn new() -> Option<Self> {
+        if !vtime::EXISTS {
+            super::skip::note("this build has no virtual time");
+            return None;
+        }
+        Self::in_any_time()
+    }
+
+    /// The same, for a test that can do without virtual time.
+    pub(crate) fn in_any_time() -> Option<Self> {
         let asked = Command::new("python3")
             .args(["-c", "import sys; print(sys.executable)"])
             .output();
@@ -36,7 +46,7 @@ impl Desk {
         })
     }
 
-    /// The same, for a test that needs further programs.
+    /// As [`Self::new`], for a test that needs further programs.
     pub(crate) fn with(programs: &[&str]) -> Option<Self> {
         let desk = Self::new()?;
         let is_missing = |name: &&&str| !desk.shell(&format!("command -v {name}")).status.success();

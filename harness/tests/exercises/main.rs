@@ -104,7 +104,9 @@ fn the_tutorial_of_raft_is_true() {
 
 #[test]
 fn rules_of_an_item_stay_with_its_runs() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     let item =
         |id| format!("[[item]]\nid = '{id}'\nkind = 'run'\nworkload = 'echo'\ntime_limit = 2\n");
     let rule = "[item.rule.few]\nwhen = { type = 'echo_ok' }\nat_most = 2\n";
@@ -123,7 +125,9 @@ fn rules_of_an_item_stay_with_its_runs() {
 
 #[test]
 fn a_suite_that_contains_itself_is_refused() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     desk.write(
         "s.toml",
         "[suite]\nname = 's'\ntitle = 't'\n[[item]]\nid = 'a'\nkind = 'suite'\nsuite = 's.toml'",
@@ -143,7 +147,9 @@ for line in sys.stdin:
 
 #[test]
 fn a_queue_that_never_gets_empty_is_not_emptied_for_ever() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     desk.write(
         "queue.toml",
         "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\n",

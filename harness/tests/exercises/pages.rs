@@ -36,7 +36,9 @@ fn pages_work_in_a_browser() {
 
 #[test]
 fn the_server_shows_results_and_nothing_else() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     for out in ["", "--out elsewhere"] {
         desk.json(&format!(
             "test -w echo --time-limit 1 {out} --bin splitbrain -- node echo"

@@ -85,7 +85,9 @@ fn packages_in_the_home_directory_are_found_and_journals_stay() {
 
 #[test]
 fn no_disguise_hides_a_shared_file_during_a_cut() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
     for (workload, disguise) in [
         ("broadcast", "none"),
         ("broadcast", "notes"),

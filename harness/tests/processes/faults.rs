@@ -7,7 +7,7 @@ use results::run_dir::JournalEvent;
 use serde_json::Value;
 use workloads::options::Fault;
 
-use crate::proc::{state, until, with_argument};
+use crate::proc::{self, state, until, with_argument};
 use crate::program::{Program, python, python_file};
 use crate::run::{Line, Outcome, Run};
 
@@ -161,7 +161,7 @@ def on(m):
 
 #[test]
 fn a_paused_node_is_stopped_and_continues() {
-    let Some(mut node) = python("def on(m): echo(m)") else {
+    let Some(mut node) = python("def on(m): echo(m)").filter(|_| proc::is_there()) else {
         return;
     };
     let mark = format!("--mark={}", node.dir().display());

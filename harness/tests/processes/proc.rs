@@ -16,6 +16,15 @@ pub(crate) fn until<T>(what: &str, mut question: impl FnMut() -> Option<T>) -> T
     }
 }
 
+/// Whether there is a `/proc`; if not, the test is noted as skipped.
+pub(crate) fn is_there() -> bool {
+    let is_there = fs::exists("/proc/self").unwrap_or_default();
+    if !is_there {
+        crate::program::note_skipped("there is no /proc");
+    }
+    is_there
+}
+
 /// The living processes that have this text among their arguments.
 pub(crate) fn with_argument(text: &str) -> Vec<u32> {
     let is_one = |pid: &u32| {

@@ -58,6 +58,9 @@ fn is_root() -> bool {
 
 #[test]
 fn a_user_without_rights_gets_the_same_bytes_as_anybody() {
+    if !vtime::EXISTS {
+        return note_skipped("this build has no virtual time");
+    }
     if !is_root() {
         return note_skipped("only root can become another user");
     }
@@ -75,9 +78,12 @@ fn a_user_without_rights_gets_the_same_bytes_as_anybody() {
     assert_ne!(hash(&nobody), hash(&outcome(&program, NOBODY, "8")));
 }
 
-#[test]
-fn in_a_container_time_is_virtual_and_the_report_says_what_is_missing() {
-    let program = for_everybody();
+/// Compiles the imitation of a container into the program's directory, and gives its path.
+fn container(program: &Program) -> Option<String> {
+    if !vtime::EXISTS {
+        note_skipped("this build has no virtual time");
+        return None;
+    }
     let container = program.dir().join("container");
     let source = concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -88,9 +94,72 @@ fn in_a_container_time_is_virtual_and_the_report_says_what_is_missing() {
         .arg(&container)
         .status();
     if !built.is_ok_and(|status| status.success()) {
-        return note_skipped("cc is not installed");
+        note_skipped("cc is not installed");
+        return None;
     }
-    let container = container.to_string_lossy().into_owned();
+    Some(container.to_string_lossy().into_owned())
+}
+
+/// Demands that `doctor`, under this command, says all this.
+fn assert_doctor_says(under: &[&str], parts: &[&str]) {
+    let words = [under, &[BINARY, "doctor"]].concat();
+    let mut command = Command::new(words[0]);
+    command.args(&words[1..]).env("COLUMNS", "100");
+    let said = command.output().expect("the binary starts").stdout;
+    let said = String::from_utf8_lossy(&said);
+    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(said.contains(part), "`{part}` is not in: {said}");
+    }
+}
+
+#[test]
+fn doctor_names_the_flag_for_all_that_a_container_forbids() {
+    let program = Program::reference("echo");
+    let Some(container) = container(&program) else {
+        return;
+    };
+    let flag = "in Docker add --security-opt seccomp=unconfined";
+    let addresses = format!("do not repeat; {flag}");
+    let namespaces = format!("no namespaces: they need Linux 5.12; {flag} --security-opt");
+    assert_doctor_says(&[&container], &["not exact", &addresses, &namespaces]);
+
+    let strict = [&container, "--no-ptrace"];
+    let tracing = format!("use --time real; {flag}");
+    assert_doctor_says(&strict, &["real only", "not allowed", &tracing]);
+    let run = Run::echo(&program).under(&strict, &program.path).done();
+    assert_eq!(run.assert_valid().document["level"], "real");
+}
+
+#[test]
+fn doctor_and_the_verdict_say_what_this_build_lacks() {
+    let node = Program::reference("echo");
+    let run = Run::echo(&node).done();
+    let why = run.assert_valid().document["level_why"].to_string();
+    assert_eq!(why.contains("this build for"), !vtime::EXISTS, "{why}");
+    if !vtime::EXISTS {
+        assert_doctor_says(&[], &["real only", "a seed does not repeat", "container"]);
+        assert_eq!(
+            Run::echo(&node).with("--time", "virtual").done().exit,
+            Some(2)
+        );
+    }
+    if !sandbox::EXISTS {
+        assert_doctor_says(&[], &["none (open: everything)", "no limits of memory"]);
+        assert_eq!(run.document["sandbox"], "none");
+        assert_eq!(
+            Run::echo(&node).with("--sandbox", "on").done().exit,
+            Some(78)
+        );
+    }
+}
+
+#[test]
+fn in_a_container_time_is_virtual_and_the_report_says_what_is_missing() {
+    let program = for_everybody();
+    let Some(container) = container(&program) else {
+        return;
+    };
     let under: Vec<&str> = if is_root() {
         NOBODY.iter().copied().chain([&*container]).collect()
     } else {

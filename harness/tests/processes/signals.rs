@@ -7,13 +7,13 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::proc::{until, with_argument};
+use crate::proc::{self, until, with_argument};
 use crate::program::{Program, python};
 use crate::run::{Outcome, Run, Running, journal_of};
 
 /// A node that answers for as long as it is asked, and can be found by its only argument.
 fn marked(functions: &str) -> Option<(Program, String)> {
-    let mut node = python(functions)?;
+    let mut node = python(functions).filter(|_| proc::is_there())?;
     let mark = format!("--mark={}", node.dir().display());
     node.args.push(mark.clone());
     Some((node, mark))

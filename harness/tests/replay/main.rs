@@ -2,8 +2,8 @@
 //!
 //! Where this machine has no virtual time that repeats, each test says so and ends.
 
-#![expect(clippy::print_stdout, reason = "a test that is skipped says why")]
-
+#[path = "../exact/skip.rs"]
+mod skip;
 mod stop;
 
 use std::fs;
@@ -43,14 +43,15 @@ fn write_node(dir: &Path, node: &str) {
 
 /// Says that this machine has no runs that repeat.
 fn not_repeated(verdict: &Value) {
-    println!(
-        "not tested: runs do not repeat here: {}",
-        verdict["level_why"]
-    );
+    skip::note(&format!("runs do not repeat: {}", verdict["level_why"]));
 }
 
 /// Runs broadcast with this node and gives the directory; nothing when runs do not repeat here.
 fn recorded(node: &str, more: &[&str]) -> Option<tempfile::TempDir> {
+    if !vtime::EXISTS {
+        skip::note("this build has no virtual time");
+        return None;
+    }
     let dir = tempfile::tempdir().expect("a directory");
     write_node(dir.path(), node);
     let mut args = "test -q -w broadcast --bin ./node.sh --out run --node-count 3 --rate 10 \
@@ -171,8 +172,7 @@ fn a_program_that_remembers_its_last_run_is_found_out() {
     splitbrain(dir.path(), &args.split_whitespace().collect::<Vec<_>>());
     let verdict = json(&dir.path().join("run/verdict.json"));
     if verdict["time_mode"] == "real" {
-        println!("not tested: no virtual time here: {}", verdict["level_why"]);
-        return;
+        return not_repeated(&verdict);
     }
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
     assert_eq!(

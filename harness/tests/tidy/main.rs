@@ -2,6 +2,7 @@
 
 mod anomalies;
 mod manifests;
+mod processors;
 mod sources;
 
 use std::collections::BTreeSet;

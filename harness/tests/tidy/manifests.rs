@@ -71,11 +71,15 @@ impl Manifest {
         Self { table }
     }
 
-    /// Those of the library and those of its tests.
+    /// Those of the library and those of its tests, on any system.
     pub(crate) fn all(&self) -> BTreeSet<String> {
+        let targets = self.table.get("target").and_then(toml::Value::as_table);
+        let of_targets = targets.into_iter().flat_map(toml::Table::values);
         ["dependencies", "dev-dependencies", "build-dependencies"]
             .iter()
-            .filter_map(|section| self.table.get(*section)?.as_table())
+            .filter_map(|section| self.table.get(*section))
+            .chain(of_targets.filter_map(|target| target.get("dependencies")))
+            .filter_map(toml::Value::as_table)
             .flat_map(|section| section.keys().cloned())
             .collect()
     }

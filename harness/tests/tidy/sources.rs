@@ -40,7 +40,8 @@ pub(crate) fn pages() -> Vec<Source> {
     found
 }
 
-fn collect(dir: &str, end: &str, found: &mut Vec<Source>) {
+/// Adds the files below `dir` whose names end so.
+pub(crate) fn collect(dir: &str, end: &str, found: &mut Vec<Source>) {
     let entries = fs::read_dir(root().join(dir)).unwrap_or_else(|e| panic!("{dir}: {e}"));
     let mut names: Vec<String> = entries
         .map(|entry| {

@@ -4,7 +4,9 @@
 
 use libc::sock_filter;
 
-use crate::image::page;
+use crate::arch::page::FREE_CALLS;
+use crate::arch::{AUDIT_ARCH, legacy};
+use crate::image::page::AFTER_FREE_CALL;
 
 const LOAD: u16 = 0x20;
 const JUMP_EQUAL: u16 = 0x15;
@@ -18,8 +20,7 @@ const WHERE_HIGH: u32 = 12;
 const SECOND_ARG: u32 = 24;
 const THIRD_ARG: u32 = 32;
 
-const X86_64: u32 = 0xc000_003e;
-/// Numbers from here on belong to the x32 interface.
+/// Numbers from here on are those of no call, or of the x32 interface.
 const X32: u32 = 0x4000_0000;
 
 /// A write of so much may find less room in a pipe than it needs. Shorter ones are rarely so many
@@ -63,19 +64,19 @@ const UNNEEDED: &[i64] = &[
 const TRAPPED: &[i64] = &[
     libc::SYS_futex,
     libc::SYS_read,
-    libc::SYS_epoll_wait,
+    legacy::SYS_epoll_wait,
     libc::SYS_epoll_pwait,
-    libc::SYS_poll,
+    legacy::SYS_poll,
     libc::SYS_clock_gettime,
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
     libc::SYS_sched_yield,
     libc::SYS_openat,
-    libc::SYS_open,
-    libc::SYS_readlink,
+    legacy::SYS_open,
+    legacy::SYS_readlink,
     libc::SYS_readlinkat,
     libc::SYS_ppoll,
-    libc::SYS_select,
+    legacy::SYS_select,
     libc::SYS_pselect6,
     libc::SYS_epoll_pwait2,
     libc::SYS_readv,
@@ -84,7 +85,7 @@ const TRAPPED: &[i64] = &[
     libc::SYS_accept,
     libc::SYS_accept4,
     libc::SYS_gettimeofday,
-    libc::SYS_time,
+    legacy::SYS_time,
     libc::SYS_clock_getres,
     libc::SYS_getrandom,
     libc::SYS_getpid,
@@ -97,12 +98,12 @@ const TRAPPED: &[i64] = &[
     libc::SYS_rt_sigqueueinfo,
     libc::SYS_rt_tgsigqueueinfo,
     libc::SYS_pidfd_send_signal,
-    libc::SYS_signalfd,
+    legacy::SYS_signalfd,
     libc::SYS_signalfd4,
     libc::SYS_rt_sigaction,
     libc::SYS_rt_sigsuspend,
     libc::SYS_rt_sigtimedwait,
-    libc::SYS_pause,
+    legacy::SYS_pause,
     libc::SYS_exit,
     libc::SYS_exit_group,
     libc::SYS_wait4,
@@ -117,7 +118,7 @@ const TRAPPED: &[i64] = &[
     libc::SYS_timer_delete,
     libc::SYS_setitimer,
     libc::SYS_getitimer,
-    libc::SYS_alarm,
+    legacy::SYS_alarm,
     libc::SYS_getrusage,
     libc::SYS_times,
     libc::SYS_sysinfo,
@@ -135,7 +136,7 @@ const TRAPPED: &[i64] = &[
     libc::SYS_getpriority,
     libc::SYS_setpriority,
     libc::SYS_getpgid,
-    libc::SYS_getpgrp,
+    legacy::SYS_getpgrp,
     libc::SYS_getsid,
     libc::SYS_setpgid,
     libc::SYS_setsid,
@@ -144,18 +145,18 @@ const TRAPPED: &[i64] = &[
     libc::SYS_newfstatat,
     libc::SYS_fstat,
     libc::SYS_statx,
-    libc::SYS_stat,
-    libc::SYS_lstat,
+    legacy::SYS_stat,
+    legacy::SYS_lstat,
     libc::SYS_statfs,
     libc::SYS_fstatfs,
-    libc::SYS_access,
+    legacy::SYS_access,
     libc::SYS_faccessat,
     libc::SYS_faccessat2,
-    libc::SYS_link,
+    legacy::SYS_link,
     libc::SYS_linkat,
-    libc::SYS_unlink,
+    legacy::SYS_unlink,
     libc::SYS_unlinkat,
-    libc::SYS_rename,
+    legacy::SYS_rename,
     libc::SYS_renameat,
     libc::SYS_renameat2,
     libc::SYS_flock,
@@ -167,16 +168,6 @@ const TRAPPED: &[i64] = &[
     libc::SYS_semtimedop,
 ];
 
-/// Those that `page.S` makes without a stop.
-const FREE: [i64; 6] = [
-    libc::SYS_read,
-    libc::SYS_poll,
-    libc::SYS_epoll_wait,
-    libc::SYS_epoll_pwait,
-    libc::SYS_pselect6,
-    libc::SYS_fstat,
-];
-
 /// Whether a call is trapped, whatever its arguments.
 pub(crate) fn traps(call: i64) -> bool {
     TRAPPED.contains(&call)
@@ -186,7 +177,7 @@ pub(crate) fn traps(call: i64) -> bool {
 pub(crate) fn program() -> Vec<sock_filter> {
     let mut code = vec![
         step(LOAD, ARCHITECTURE),
-        jump(JUMP_EQUAL, X86_64, 1, 0),
+        jump(JUMP_EQUAL, AUDIT_ARCH, 1, 0),
         step(RETURN, DIE),
         step(LOAD, NUMBER),
         jump(JUMP_AT_LEAST, X32, 0, 1),
@@ -194,7 +185,8 @@ pub(crate) fn program() -> Vec<sock_filter> {
     ];
     code.extend(free_calls());
     for (calls, answer) in [(TRAPPED, TRAP), (ABSENT, NOT_THERE), (UNNEEDED, DONE)] {
-        for &call in calls {
+        // Legacy calls that this processor lacks are negative.
+        for &call in calls.iter().filter(|call| **call >= 0) {
             code.push(jump(JUMP_EQUAL, call as u32, 0, 1));
             code.push(step(RETURN, answer));
         }
@@ -221,15 +213,15 @@ pub(crate) fn program() -> Vec<sock_filter> {
 /// Lets the calls of the clock page pass. A program can jump there with any call, so the place
 /// alone is not enough.
 fn free_calls() -> Vec<sock_filter> {
-    let length = 2 * FREE.len() as u8;
+    let length = 2 * FREE_CALLS.len() as u8;
     let mut code = vec![
         step(LOAD, WHERE_LOW),
-        jump(JUMP_EQUAL, page::AFTER_FREE_CALL, 0, length + 3),
+        jump(JUMP_EQUAL, AFTER_FREE_CALL as u32, 0, length + 3),
         step(LOAD, WHERE_HIGH),
-        jump(JUMP_EQUAL, 0, 0, length + 1),
+        jump(JUMP_EQUAL, (AFTER_FREE_CALL >> 32) as u32, 0, length + 1),
         step(LOAD, NUMBER),
     ];
-    for call in FREE {
+    for &call in FREE_CALLS {
         code.extend([jump(JUMP_EQUAL, call as u32, 0, 1), step(RETURN, ALLOW)]);
     }
     code.push(step(LOAD, NUMBER));
@@ -288,30 +280,30 @@ mod tests {
     #[test]
     fn calls_are_trapped_allowed_or_absent() {
         let none = [0; 6];
-        assert_eq!(decide(X86_64, libc::SYS_futex, none), TRAP);
-        assert_eq!(decide(X86_64, libc::SYS_socket, none), TRAP);
-        assert_eq!(decide(X86_64, libc::SYS_mmap, none), ALLOW);
-        assert_eq!(decide(X86_64, libc::SYS_clone3, none), NOT_THERE);
-        assert_eq!(decide(X86_64, libc::SYS_fsync, none), DONE);
+        assert_eq!(decide(AUDIT_ARCH, libc::SYS_futex, none), TRAP);
+        assert_eq!(decide(AUDIT_ARCH, libc::SYS_socket, none), TRAP);
+        assert_eq!(decide(AUDIT_ARCH, libc::SYS_mmap, none), ALLOW);
+        assert_eq!(decide(AUDIT_ARCH, libc::SYS_clone3, none), NOT_THERE);
+        assert_eq!(decide(AUDIT_ARCH, libc::SYS_fsync, none), DONE);
     }
 
     #[test]
     fn calls_from_one_place_of_the_page_are_free() {
-        let free = u64::from(page::AFTER_FREE_CALL);
-        let decide = |place, call| decide_at(place, X86_64, call, [0; 6]);
-        for call in [libc::SYS_epoll_wait, libc::SYS_poll, libc::SYS_read] {
+        let free = AFTER_FREE_CALL;
+        let decide = |place, call| decide_at(place, AUDIT_ARCH, call, [0; 6]);
+        for call in [libc::SYS_epoll_pwait, libc::SYS_pselect6, libc::SYS_read] {
             assert_eq!(decide(free, call), ALLOW);
             assert_eq!(decide(free + 2, call), TRAP);
             assert_eq!(decide(free | 1 << 32, call), TRAP);
         }
-        for call in (0..500).filter(|call| !FREE.contains(call)) {
+        for call in (0..500).filter(|call| !FREE_CALLS.contains(call)) {
             assert_eq!(decide(free, call), decide(free + 2, call), "{call}");
         }
     }
 
     #[test]
     fn only_long_writes_are_trapped() {
-        let write = |fd, bytes| decide(X86_64, libc::SYS_write, [fd, 0, bytes, 0, 0, 0]);
+        let write = |fd, bytes| decide(AUDIT_ARCH, libc::SYS_write, [fd, 0, bytes, 0, 0, 0]);
         assert_eq!(write(5, 8), ALLOW);
         assert_eq!(write(1, 4095), ALLOW);
         assert_eq!(write(5, 4096), TRAP);
@@ -320,7 +312,8 @@ mod tests {
 
     #[test]
     fn only_waiting_for_locks_is_trapped_of_fcntl() {
-        let fcntl = |command: i32| decide(X86_64, libc::SYS_fcntl, [3, command as u64, 0, 0, 0, 0]);
+        let fcntl =
+            |command: i32| decide(AUDIT_ARCH, libc::SYS_fcntl, [3, command as u64, 0, 0, 0, 0]);
         assert_eq!(fcntl(libc::F_SETLKW), TRAP);
         assert_eq!(fcntl(libc::F_OFD_SETLKW), TRAP);
         assert_eq!(fcntl(libc::F_SETLK), ALLOW);
@@ -330,6 +323,6 @@ mod tests {
     #[test]
     fn other_interfaces_to_the_kernel_are_closed() {
         assert_eq!(decide(0x4000_0003, libc::SYS_read, [0; 6]), DIE);
-        assert_eq!(decide(X86_64, i64::from(X32), [0; 6]), NOT_THERE);
+        assert_eq!(decide(AUDIT_ARCH, i64::from(X32), [0; 6]), NOT_THERE);
     }
 }

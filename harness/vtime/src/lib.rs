@@ -10,27 +10,46 @@
 //! - `calls`: one file for each family of system calls.
 //! - `world`: the loop that runs threads until none can go on, and processes' births and deaths.
 //! - `image`: what is changed in a program's memory when it begins.
-//! - `raw`: ptrace, seccomp, fork and memory of other processes; all `unsafe` is there.
+//! - `raw`: ptrace, seccomp, fork and memory of other processes.
+//! - `arch`: all that differs between processors, in a folder for each.
 //!
-//! x86-64 Linux only. How it works and why: `docs/virtual-time.md`.
+//! It exists on Linux, for the processors that `build.rs` finds; elsewhere `absent` says so. How it
+//! works and why: `docs/virtual-time.md`.
 
 mod abilities;
-mod calls;
 mod command;
-mod filter;
-mod image;
-mod machine_time;
-mod memory;
-mod model;
-mod probe;
-mod raw;
-mod standins;
-mod stretch;
-mod world;
+
+cfg_if::cfg_if! {
+    if #[cfg(virtual_time)] {
+        mod arch;
+        mod calls;
+        mod filter;
+        mod image;
+        mod machine_time;
+        mod memory;
+        mod model;
+        mod probe;
+        mod raw;
+        mod standins;
+        mod stretch;
+        mod world;
+
+        pub use probe::probe;
+        pub use stretch::Stretch;
+        pub use world::{Figures, World};
+    } else {
+        mod absent;
+        mod model {
+            pub(crate) mod level;
+        }
+
+        pub use absent::{Figures, Stretch, World, probe};
+    }
+}
 
 pub use abilities::Abilities;
 pub use command::{Command, Error, Event, Exit, Progress, Schedule, Settings, Skew, TimeNs, What};
 pub use model::level::{Ledger, Level, Remark};
-pub use probe::probe;
-pub use stretch::Stretch;
-pub use world::{Figures, World};
+
+/// Whether this build has virtual time; [`probe()`] says whether the machine allows it.
+pub const EXISTS: bool = cfg!(virtual_time);

@@ -17,7 +17,7 @@ pub fn probe() -> Result<Abilities, Error> {
     FOUND.get_or_init(|| try_program("/bin/true")).clone()
 }
 
-fn try_program(path: &str) -> Result<Abilities, Error> {
+pub(crate) fn try_program(path: &str) -> Result<Abilities, Error> {
     let mut world = World::untried(Settings::default(), 1)?;
     let program = CString::new(path).unwrap_or_default();
     let command = Command {

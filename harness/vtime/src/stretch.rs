@@ -1,6 +1,6 @@
 //! A while in which a thread does nothing but run a world.
 
-use crate::raw::faults::Faults;
+use crate::arch::faults::Faults;
 use crate::raw::watch::coarse_time_ms;
 
 const LENGTH_MS: u64 = 50;

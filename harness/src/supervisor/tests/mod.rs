@@ -4,10 +4,12 @@ mod errors;
 mod lines;
 mod orphans;
 mod signals;
+#[path = "../../../tests/exact/skip.rs"]
+pub(crate) mod skip;
 mod throughput;
 
-use super::process_table::Process;
 use super::*;
+use crate::system::{IS_LINUX, MARK, Process};
 use bytes::Bytes;
 use nix::unistd::Pid;
 use std::fs;
@@ -124,7 +126,7 @@ async fn until<T>(mut question: impl FnMut() -> Option<T>) -> T {
         if let Some(answer) = question() {
             return answer;
         }
-        #[expect(clippy::disallowed_methods, reason = "/proc sends no events")]
+        #[expect(clippy::disallowed_methods, reason = "other processes send no events")]
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     panic!("no answer within a minute");

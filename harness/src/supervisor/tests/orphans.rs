@@ -148,6 +148,9 @@ fn a_runtime_that_goes_away_takes_the_processes_along() {
 #[test]
 fn a_harness_that_is_killed_takes_its_nodes_along() {
     const VICTIM: &str = "SPLITBRAIN_TEST_VICTIM";
+    if !IS_LINUX {
+        return skip::note("only Linux has a signal at the death of a parent");
+    }
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -185,9 +188,7 @@ fn a_harness_that_is_killed_takes_its_nodes_along() {
 /// Children of this process that carry the token of a supervisor.
 fn children_with_mark(token: &str) -> Vec<Process> {
     let table = ProcessTable::read();
-    let mark = format!("{}={token}/n0", super::super::family::MARK);
+    let mark = format!("{MARK}={token}/n0");
     let children = table.children(getpid()).iter().copied();
-    children
-        .filter(|child| child.has_in_environment(&mark))
-        .collect()
+    children.filter(|child| child.has_mark(&mark)).collect()
 }

@@ -29,6 +29,16 @@ async fn a_paused_node_is_stopped_and_answers_after_it_is_resumed() {
 }
 
 #[tokio::test]
+async fn children_are_paused_and_resumed_with_their_node() {
+    let mut rig = Rig::started("sleep 1000 & echo $!; wait", 1).await;
+    let child = rig.lines().await[0].parse().unwrap();
+    assert!(rig.supervisor.pause(0));
+    until_state(child, "T").await;
+    assert!(rig.supervisor.resume(0));
+    until_state(child, "SR").await;
+}
+
+#[tokio::test]
 async fn a_node_at_its_cpu_limit_is_killed_with_its_children() {
     let cpu = Duration::from_millis(50);
     let limits = Limits {
@@ -99,6 +109,9 @@ async fn a_restart_right_after_a_kill_waits_for_the_end() {
 #[test]
 fn a_node_starts_with_default_signals() {
     const DEAF: &str = "SPLITBRAIN_TEST_DEAF";
+    if !Path::new("/proc/self").exists() {
+        return skip::note("there is no /proc");
+    }
     if std::env::var_os(DEAF).is_some() {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()

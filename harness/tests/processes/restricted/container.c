@@ -1,12 +1,13 @@
 /* Runs a command as a container with the usual default seccomp profile would: no pidfd_getfd, no
  * personality but the plain ones, no new namespaces, no performance counters; clone3 looks absent.
- * Usage: container COMMAND ARGS... */
+ * A stricter one forbids ptrace too. Usage: container [--no-ptrace] COMMAND ARGS... */
 #include <errno.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -17,8 +18,11 @@
 #define REFUSE(call) IF((call), 0, 1), RETURN(SECCOMP_RET_ERRNO | EPERM)
 
 int main(int argc, char **argv) {
+    int is_strict = argc > 1 && !strcmp(argv[1], "--no-ptrace");
+    argc -= is_strict, argv += is_strict;
     struct sock_filter code[] = {
         LOAD(nr),
+        REFUSE(is_strict ? SYS_ptrace : -1),
         REFUSE(SYS_pidfd_getfd),
         REFUSE(SYS_perf_event_open),
         REFUSE(SYS_unshare),

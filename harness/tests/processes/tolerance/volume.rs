@@ -4,7 +4,7 @@ use std::fs;
 
 use results::run_dir::JournalEvent;
 
-use crate::proc::{peak_memory_mb, until};
+use crate::proc::{self, peak_memory_mb, until};
 use crate::program::{note_skipped, python};
 use crate::run::{Outcome, Run};
 
@@ -12,6 +12,9 @@ const MOST_MEMORY_MB: u64 = 150;
 
 /// Runs to the end and demands that the harness never needed much memory.
 fn with_little_memory(run: &Run<'_>) -> Outcome {
+    if !proc::is_there() {
+        return run.done();
+    }
     let running = run.begun();
     let pid = running.child.id();
     let watcher = std::thread::spawn(move || {

@@ -1,6 +1,7 @@
 //! Reading clocks.
 
 use super::{Answer, Call, error};
+use crate::arch::legacy;
 use crate::model::clock::Kind;
 use crate::world::World;
 
@@ -28,7 +29,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
             let now_ns = world.shown_ns(id, libc::CLOCK_REALTIME);
             first == 0 || memory.write_timeval(first, now_ns)
         }
-        libc::SYS_time => {
+        legacy::SYS_time => {
             world.read_clock(id);
             let seconds = world.shown_ns(id, libc::CLOCK_REALTIME) / 1_000_000_000;
             if first == 0 || memory.write(first, &seconds.to_le_bytes()) {

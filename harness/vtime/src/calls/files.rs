@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use super::{Answer, Call, error, fifos, identity};
+use crate::arch::legacy;
 use crate::image::page;
 use crate::model::entropy::Entropy;
 use crate::model::paths::outside::outside;
@@ -19,7 +20,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
         call.number,
         libc::SYS_openat | libc::SYS_readlinkat
     ));
-    let is_link = matches!(call.number, libc::SYS_readlink | libc::SYS_readlinkat);
+    let is_link = matches!(call.number, legacy::SYS_readlink | libc::SYS_readlinkat);
     let has_page = world.process_of(call.thread).page.is_some();
     let Some(path) = call.path.as_ref().filter(|_| has_page) else {
         return Answer::Pass;

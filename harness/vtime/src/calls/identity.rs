@@ -1,6 +1,7 @@
 //! Process and thread ids: programs see small fixed numbers.
 
 use super::{Answer, Call, error};
+use crate::arch::legacy;
 use crate::raw::trace::set_registers;
 use crate::world::World;
 use crate::world::table::{Amend, Process};
@@ -23,7 +24,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
                 ..Amend::default()
             })
         }
-        libc::SYS_getpgrp | libc::SYS_getpgid | libc::SYS_getsid | libc::SYS_setsid => {
+        legacy::SYS_getpgrp | libc::SYS_getpgid | libc::SYS_getsid | libc::SYS_setsid => {
             // Groups and sessions are not followed: a node's first process leads all of them.
             let node = &world.nodes[process.node];
             let first = node.main.and_then(|id| world.processes.get(&id));

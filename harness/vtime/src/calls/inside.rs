@@ -3,6 +3,7 @@
 use libc::{POLLIN, c_short};
 
 use super::Call;
+use crate::arch::legacy;
 use crate::image::page;
 use crate::memory::Memory;
 use crate::world::World;
@@ -20,9 +21,9 @@ pub(super) fn look(world: &mut World, call: &Call) -> Result<i64, i32> {
     let mut args = call.args;
     call.memory.write(ZERO_TIME, &[0; 16]);
     match call.number {
-        libc::SYS_poll => args[2] = 0,
+        legacy::SYS_poll => args[2] = 0,
         libc::SYS_ppoll => args[2] = ZERO_TIME,
-        libc::SYS_select | libc::SYS_pselect6 => args[4] = ZERO_TIME,
+        legacy::SYS_select | libc::SYS_pselect6 => args[4] = ZERO_TIME,
         libc::SYS_epoll_pwait2 => args[3] = ZERO_TIME,
         _ => args[3] = 0,
     }
@@ -48,7 +49,7 @@ pub(super) fn look(world: &mut World, call: &Call) -> Result<i64, i32> {
 }
 
 fn sets_of(call: &Call) -> Vec<(u64, Vec<u8>)> {
-    if !matches!(call.number, libc::SYS_select | libc::SYS_pselect6) {
+    if !matches!(call.number, legacy::SYS_select | libc::SYS_pselect6) {
         return Vec::new();
     }
     let bytes = set_bytes(call);
@@ -64,11 +65,16 @@ pub(super) fn set_bytes(call: &Call) -> usize {
 
 /// Which of these events a descriptor has.
 pub(super) fn events(world: &mut World, call: &Call, fd: i32, wanted: c_short) -> c_short {
-    let mut entry = [0; 8];
+    // The entry, and behind it a timeout of 0.
+    let mut entry = [0; 8 + 16];
     entry[..4].copy_from_slice(&fd.to_le_bytes());
     entry[4..6].copy_from_slice(&wanted.to_le_bytes());
     call.memory.write(POLLFD, &entry);
-    match world.inject(call.thread, libc::SYS_poll, [POLLFD, 1, 0, 0, 0, 0]) {
+    match world.inject(
+        call.thread,
+        libc::SYS_ppoll,
+        [POLLFD, 1, POLLFD + 8, 0, 0, 0],
+    ) {
         Some(0) => 0,
         Some(_) => {
             let found = call.memory.bytes::<8>(POLLFD).unwrap_or_default();

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use libc::c_short;
 
 use super::{Call, inside};
+use crate::arch::legacy;
 use crate::raw::descriptors;
 use crate::world::World;
 use crate::world::table::Watched;
@@ -103,13 +104,13 @@ impl Look {
 /// A look at a file: one more at the same, when nothing has happened since, is in vain.
 pub(super) fn at_file(world: &mut World, call: &Call) {
     let is_look = match call.number {
-        libc::SYS_open => call.int(1) & libc::O_ACCMODE == libc::O_RDONLY,
+        legacy::SYS_open => call.int(1) & libc::O_ACCMODE == libc::O_RDONLY,
         libc::SYS_openat => call.int(2) & libc::O_ACCMODE == libc::O_RDONLY,
-        libc::SYS_stat
-        | libc::SYS_lstat
+        legacy::SYS_stat
+        | legacy::SYS_lstat
         | libc::SYS_newfstatat
         | libc::SYS_statx
-        | libc::SYS_access
+        | legacy::SYS_access
         | libc::SYS_faccessat
         | libc::SYS_faccessat2 => true,
         _ => false,

@@ -1,11 +1,13 @@
 //! What is told of files: their numbers and times, and how much room is left for them.
 
 use std::ffi::OsStr;
+use std::mem::offset_of;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::{Answer, Call};
+use crate::arch::legacy;
 use crate::machine_time::since_1970_ns;
 use crate::model::files::Real;
 use crate::raw::descriptors;
@@ -35,14 +37,14 @@ struct Layout {
 }
 
 const STAT: Layout = Layout {
-    bytes: 144,
-    device: 0,
-    number: 8,
-    size: 48,
-    blocks: 64,
-    read: 72,
-    written: 88,
-    changed: 104,
+    bytes: size_of::<libc::stat>(),
+    device: offset_of!(libc::stat, st_dev),
+    number: offset_of!(libc::stat, st_ino),
+    size: offset_of!(libc::stat, st_size),
+    blocks: offset_of!(libc::stat, st_blocks),
+    read: offset_of!(libc::stat, st_atime),
+    written: offset_of!(libc::stat, st_mtime),
+    changed: offset_of!(libc::stat, st_ctime),
     born: None,
 };
 
@@ -74,7 +76,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
 pub(super) fn after(call: &Call, amend: Amend) -> Answer {
     let metadata = matches!(
         call.number,
-        libc::SYS_stat | libc::SYS_lstat | libc::SYS_newfstatat | libc::SYS_statx
+        legacy::SYS_stat | legacy::SYS_lstat | libc::SYS_newfstatat | libc::SYS_statx
     );
     Answer::PassAndAmend(Amend { metadata, ..amend })
 }
@@ -109,7 +111,7 @@ fn room(call: &Call) {
 /// might see another file than the node does, as in `/proc`.
 fn from_here(world: &mut World, call: &Call) -> Option<Answer> {
     let at = match call.number {
-        libc::SYS_fstat | libc::SYS_stat | libc::SYS_lstat => call.args[1],
+        libc::SYS_fstat | legacy::SYS_stat | legacy::SYS_lstat => call.args[1],
         libc::SYS_newfstatat => call.args[2],
         _ => return None,
     };
@@ -147,8 +149,8 @@ impl Place {
     /// The file that a call asks for; nothing for those that are others for everybody.
     fn of(world: &World, call: &Call) -> Option<Self> {
         let (directory, flags) = match call.number {
-            libc::SYS_stat => (libc::AT_FDCWD, 0),
-            libc::SYS_lstat => (libc::AT_FDCWD, libc::AT_SYMLINK_NOFOLLOW),
+            legacy::SYS_stat => (libc::AT_FDCWD, 0),
+            legacy::SYS_lstat => (libc::AT_FDCWD, libc::AT_SYMLINK_NOFOLLOW),
             libc::SYS_fstat => (call.int(0), libc::AT_EMPTY_PATH),
             libc::SYS_newfstatat => (call.int(0), call.int(3)),
             _ => (call.int(0), call.int(2)),
@@ -202,27 +204,34 @@ fn born_ns(found: &std::fs::Metadata) -> i128 {
 }
 
 /// A `struct stat`.
-fn stat(found: &std::fs::Metadata) -> [u8; 144] {
-    let mut told = [0; 144];
+fn stat(found: &std::fs::Metadata) -> [u8; STAT.bytes] {
+    let mut told = [0; STAT.bytes];
     let words = [
-        (0, found.dev()),
-        (8, found.ino()),
-        (16, found.nlink()),
-        (24, u64::from(found.mode()) | u64::from(found.uid()) << 32),
-        (32, u64::from(found.gid())),
-        (40, found.rdev()),
-        (48, found.size()),
-        (56, found.blksize()),
-        (64, found.blocks()),
-        (72, found.atime().cast_unsigned()),
-        (80, found.atime_nsec().cast_unsigned()),
-        (88, found.mtime().cast_unsigned()),
-        (96, found.mtime_nsec().cast_unsigned()),
-        (104, found.ctime().cast_unsigned()),
-        (112, found.ctime_nsec().cast_unsigned()),
+        (STAT.device, found.dev()),
+        (STAT.number, found.ino()),
+        (offset_of!(libc::stat, st_rdev), found.rdev()),
+        (STAT.size, found.size()),
+        (STAT.blocks, found.blocks()),
+        (STAT.read, found.atime().cast_unsigned()),
+        (STAT.read + 8, found.atime_nsec().cast_unsigned()),
+        (STAT.written, found.mtime().cast_unsigned()),
+        (STAT.written + 8, found.mtime_nsec().cast_unsigned()),
+        (STAT.changed, found.ctime().cast_unsigned()),
+        (STAT.changed + 8, found.ctime_nsec().cast_unsigned()),
     ];
     for (at, word) in words {
         put_word(&mut told, at, word);
+    }
+    // These have four bytes in the kernel, even where their fields have eight.
+    let halves = [
+        (offset_of!(libc::stat, st_nlink), found.nlink() as u32),
+        (offset_of!(libc::stat, st_mode), found.mode()),
+        (offset_of!(libc::stat, st_uid), found.uid()),
+        (offset_of!(libc::stat, st_gid), found.gid()),
+        (offset_of!(libc::stat, st_blksize), found.blksize() as u32),
+    ];
+    for (at, half) in halves {
+        told[at..at + 4].copy_from_slice(&half.to_le_bytes());
     }
     told
 }

@@ -22,6 +22,7 @@ mod timers;
 mod transfer;
 mod writes;
 
+use crate::arch::legacy;
 use crate::command::TimeNs;
 use crate::memory::Memory;
 use crate::world::World;
@@ -100,7 +101,7 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
     match call.number {
         libc::SYS_clock_gettime
         | libc::SYS_gettimeofday
-        | libc::SYS_time
+        | legacy::SYS_time
         | libc::SYS_clock_getres
         | libc::SYS_times
         | libc::SYS_getrusage => clocks::answer(world, &call),
@@ -108,11 +109,11 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
             sleeps::answer(world, &call)
         }
         libc::SYS_futex => futexes::answer(world, &call),
-        libc::SYS_poll
+        legacy::SYS_poll
         | libc::SYS_ppoll
-        | libc::SYS_select
+        | legacy::SYS_select
         | libc::SYS_pselect6
-        | libc::SYS_epoll_wait
+        | legacy::SYS_epoll_wait
         | libc::SYS_epoll_pwait
         | libc::SYS_epoll_pwait2 => ready::answer(world, &call),
         libc::SYS_read
@@ -122,7 +123,7 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
         | libc::SYS_accept
         | libc::SYS_accept4 => transfer::answer(world, &call),
         libc::SYS_write => writes::answer(world, &call),
-        libc::SYS_openat | libc::SYS_open | libc::SYS_readlink | libc::SYS_readlinkat => {
+        libc::SYS_openat | legacy::SYS_open | legacy::SYS_readlink | libc::SYS_readlinkat => {
             files::answer(world, &call)
         }
         libc::SYS_exit => Answer::End,
@@ -134,12 +135,12 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
         | libc::SYS_rt_sigqueueinfo
         | libc::SYS_rt_tgsigqueueinfo
         | libc::SYS_pidfd_send_signal
-        | libc::SYS_signalfd
+        | legacy::SYS_signalfd
         | libc::SYS_signalfd4
         | libc::SYS_rt_sigaction
         | libc::SYS_rt_sigsuspend
         | libc::SYS_rt_sigtimedwait
-        | libc::SYS_pause => signals::answer(world, &call),
+        | legacy::SYS_pause => signals::answer(world, &call),
         libc::SYS_timerfd_create
         | libc::SYS_timerfd_settime
         | libc::SYS_timerfd_gettime
@@ -150,7 +151,7 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
         | libc::SYS_timer_delete
         | libc::SYS_setitimer
         | libc::SYS_getitimer
-        | libc::SYS_alarm => timers::answer(world, &call),
+        | legacy::SYS_alarm => timers::answer(world, &call),
         libc::SYS_getrandom
         | libc::SYS_sysinfo
         | libc::SYS_getcpu
@@ -164,9 +165,9 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
 /// Calls about files, locks and ids.
 fn other(world: &mut World, call: &Call) -> Answer {
     match call.number {
-        libc::SYS_stat
+        legacy::SYS_stat
         | libc::SYS_fstat
-        | libc::SYS_lstat
+        | legacy::SYS_lstat
         | libc::SYS_newfstatat
         | libc::SYS_statx
         | libc::SYS_statfs
@@ -179,14 +180,14 @@ fn other(world: &mut World, call: &Call) -> Answer {
         | libc::SYS_mq_timedreceive
         | libc::SYS_semop
         | libc::SYS_semtimedop => attempts::answer(world, call),
-        libc::SYS_access
+        legacy::SYS_access
         | libc::SYS_faccessat
         | libc::SYS_faccessat2
-        | libc::SYS_link
+        | legacy::SYS_link
         | libc::SYS_linkat
-        | libc::SYS_unlink
+        | legacy::SYS_unlink
         | libc::SYS_unlinkat
-        | libc::SYS_rename
+        | legacy::SYS_rename
         | libc::SYS_renameat
         | libc::SYS_renameat2 => Answer::Pass,
         _ => identity::answer(world, call),

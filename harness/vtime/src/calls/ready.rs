@@ -5,6 +5,7 @@ use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
 use super::inside::{MOST_DESCRIPTORS, set_bytes};
 use super::look::Look;
 use super::{Answer, Call, error, inside, transfer};
+use crate::arch::legacy;
 use crate::command::TimeNs;
 use crate::raw::trace::pending;
 use crate::world::World;
@@ -53,11 +54,11 @@ pub(crate) enum End {
 pub(crate) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
     let call = Call::of(world, id, true);
     let found = match call.number {
-        libc::SYS_poll
+        legacy::SYS_poll
         | libc::SYS_ppoll
-        | libc::SYS_select
+        | legacy::SYS_select
         | libc::SYS_pselect6
-        | libc::SYS_epoll_wait
+        | legacy::SYS_epoll_wait
         | libc::SYS_epoll_pwait
         | libc::SYS_epoll_pwait2 => look(world, &call, &mut Vec::new()),
         _ if transfer::is_ready(world, &call) => return End::AnswerAgain,
@@ -74,7 +75,7 @@ pub(crate) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
 pub(crate) fn clear_results(world: &World, id: ThreadId) {
     let call = Call::of(world, id, true);
     match call.number {
-        libc::SYS_select | libc::SYS_pselect6 => {
+        legacy::SYS_select | libc::SYS_pselect6 => {
             let bytes = set_bytes(&call);
             for at in call.args[1..4].iter().filter(|at| **at != 0) {
                 call.memory.write(*at, &vec![0; bytes]);
@@ -92,7 +93,7 @@ pub(crate) fn tell_time_left(world: &World, id: ThreadId) {
     };
     let left_ns = until_ns.saturating_sub(world.process_of(id).local_ns);
     match call.number {
-        libc::SYS_select => call.memory.write_timeval(call.args[4], left_ns),
+        legacy::SYS_select => call.memory.write_timeval(call.args[4], left_ns),
         libc::SYS_pselect6 => call.memory.write_timespec(call.args[4], left_ns),
         libc::SYS_ppoll => call.memory.write_timespec(call.args[2], left_ns),
         _ => true,
@@ -106,8 +107,8 @@ fn look(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32>
         return inside::look(world, call);
     }
     match call.number {
-        libc::SYS_poll | libc::SYS_ppoll => poll(world, call, watched),
-        libc::SYS_select | libc::SYS_pselect6 => select(world, call, watched),
+        legacy::SYS_poll | libc::SYS_ppoll => poll(world, call, watched),
+        legacy::SYS_select | libc::SYS_pselect6 => select(world, call, watched),
         _ => epoll(world, call, watched),
     }
 }
@@ -214,7 +215,7 @@ fn wait(world: &mut World, call: &Call) -> Answer {
     match timeout(call) {
         Err(()) => error(libc::EINVAL),
         Ok(Some(0)) => {
-            if let libc::SYS_select | libc::SYS_pselect6 = call.number {
+            if let legacy::SYS_select | libc::SYS_pselect6 = call.number {
                 clear_results(world, id);
             }
             world.spend_on_idle_look(id);
@@ -236,9 +237,9 @@ fn timeout(call: &Call) -> Result<Option<TimeNs>, ()> {
     };
     let milliseconds = |ms: i32| Ok(u64::try_from(ms).ok().map(|ms| ms * 1_000_000));
     match call.number {
-        libc::SYS_poll => milliseconds(call.int(2)),
+        legacy::SYS_poll => milliseconds(call.int(2)),
         libc::SYS_ppoll => timespec(call.args[2]),
-        libc::SYS_select => match call.args[4] {
+        legacy::SYS_select => match call.args[4] {
             0 => Ok(None),
             at => call.memory.timeval_ns(at).map(Some).ok_or(()),
         },

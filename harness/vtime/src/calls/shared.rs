@@ -8,6 +8,7 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::Path;
 
 use super::Call;
+use crate::arch::legacy;
 use crate::image::page;
 use crate::raw::trace::set_registers;
 use crate::world::World;
@@ -21,12 +22,12 @@ const OWN: &str = ".shm";
 /// Where the arguments of a call are that are paths.
 pub(super) fn paths_of(call: i64) -> &'static [usize] {
     match call {
-        libc::SYS_open
-        | libc::SYS_stat
-        | libc::SYS_lstat
-        | libc::SYS_access
-        | libc::SYS_readlink
-        | libc::SYS_unlink => &[0],
+        legacy::SYS_open
+        | legacy::SYS_stat
+        | legacy::SYS_lstat
+        | legacy::SYS_access
+        | legacy::SYS_readlink
+        | legacy::SYS_unlink => &[0],
         libc::SYS_openat
         | libc::SYS_newfstatat
         | libc::SYS_statx
@@ -34,7 +35,7 @@ pub(super) fn paths_of(call: i64) -> &'static [usize] {
         | libc::SYS_faccessat2
         | libc::SYS_readlinkat
         | libc::SYS_unlinkat => &[1],
-        libc::SYS_link | libc::SYS_rename => &[0, 1],
+        legacy::SYS_link | legacy::SYS_rename => &[0, 1],
         libc::SYS_linkat | libc::SYS_renameat | libc::SYS_renameat2 => &[1, 3],
         _ => &[],
     }

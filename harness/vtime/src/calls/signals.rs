@@ -1,6 +1,7 @@
 //! Sending signals, waiting for them, and saying what to do with them.
 
 use super::{Answer, Call, children, error};
+use crate::arch::legacy;
 use crate::model::signals::Action;
 use crate::raw::trace::{pending, signal_mask};
 use crate::world::World;
@@ -24,7 +25,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
             Answer::Pass
         }
         libc::SYS_rt_sigtimedwait => timed_wait(world, call),
-        libc::SYS_signalfd | libc::SYS_signalfd4 => {
+        legacy::SYS_signalfd | libc::SYS_signalfd4 => {
             // What is in it depends on who looks: from outside it seems to be empty.
             world.process_of_mut(call.thread).looks_from_inside = true;
             Answer::Pass

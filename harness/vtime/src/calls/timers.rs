@@ -2,6 +2,7 @@
 
 use super::look::{self, Look};
 use super::{Answer, Call, error, inside};
+use crate::arch::legacy;
 use crate::command::TimeNs;
 use crate::model::timers::Timer;
 use crate::raw::descriptors::tick;
@@ -22,7 +23,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
             tell(world, call, key, call.args[1], Unit::Ns)
         }
         libc::SYS_setitimer | libc::SYS_getitimer => interval_timer(world, call),
-        libc::SYS_alarm => alarm(world, call),
+        legacy::SYS_alarm => alarm(world, call),
         libc::SYS_timer_create => create(world, call),
         _ => posix(world, call),
     }

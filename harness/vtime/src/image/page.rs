@@ -13,16 +13,15 @@
 //! | 0x014 | the ids of the process and of the thread that has the processor |
 //! | 0x01c | whether every read must be a trap, and every giving way |
 //! | 0x040 | [`BASES`]: what each of the clocks 0 to 11 shows more than that |
-//! | 0x200 | the code, from `page.S` |
+//! | 0x200 | the code, from the processor's `page.S` |
 //! | 0x800 | [`SCRATCH`]: arguments of calls that the tracer changes |
 //!
 //! The page can be written and executed by the program that has it; one that scribbles on it
 //! deceives only itself.
 
 use super::vdso::Function;
-
-/// Where it is mapped: below everything else.
-pub(crate) const ADDRESS: u64 = 0x20000;
+use crate::arch::SYSCALL;
+use crate::arch::page::{ADDRESS, CODE};
 
 /// The process's time.
 pub(crate) const LOCAL: u64 = ADDRESS;
@@ -33,14 +32,12 @@ pub(crate) const BASES: u64 = ADDRESS + 0x40;
 /// Room for arguments, to the page's end.
 pub(crate) const SCRATCH: u64 = ADDRESS + 0x800;
 
-const BYTES: usize = 4096;
-const CODE_AT: usize = 0x200;
-
-/// Assembled from `page.S`; a test compares.
-const CODE: &[u8] = include_bytes!("page.bin");
+/// What is written at the beginning of a program: all up to [`SCRATCH`].
+pub(crate) const BYTES: usize = 0x800;
+pub(crate) const CODE_AT: usize = 0x200;
 
 /// After the only instruction whose calls the filter lets pass because of where it stands.
-pub(crate) const AFTER_FREE_CALL: u32 = 0x20000 + CODE_AT as u32 + 0x1d2;
+pub(crate) const AFTER_FREE_CALL: u64 = ADDRESS + (CODE_AT + 0x1d0 + SYSCALL.len()) as u64;
 
 /// What stands at [`LOCAL`], and changes from turn to turn.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -109,12 +106,3 @@ pub(crate) fn entry(function: Function) -> u64 {
     };
     ADDRESS + CODE_AT as u64 + offset
 }
-
-/// What is written over the vDSO's version: `mov eax, entry; jmp rax`.
-pub(crate) fn redirect(function: Function) -> [u8; 8] {
-    let [a, b, c, d, ..] = entry(function).to_le_bytes();
-    [0xb8, a, b, c, d, 0xff, 0xe0, 0x90]
-}
-
-#[cfg(test)]
-pub(in crate::image) mod tests;

@@ -2,7 +2,9 @@
 //! kernel tells where to find what.
 
 const END: u64 = 0;
+const HWCAP: u64 = 16;
 const RANDOM: u64 = 25;
+const HWCAP2: u64 = 26;
 const VDSO: u64 = 33;
 
 /// More words than any program is given.
@@ -17,6 +19,8 @@ pub(crate) struct Auxv {
     pub(crate) vdso_at: Option<u64>,
     /// Where the entry stands that tells so.
     pub(crate) vdso_entry_at: Option<u64>,
+    /// Where the two words stand whose bits are features of the processor.
+    pub(crate) hwcaps_at: [Option<u64>; 2],
     /// Behind its last entry.
     pub(crate) end: u64,
 }
@@ -45,6 +49,8 @@ pub(crate) fn read(stack_pointer: u64, mut memory: impl FnMut(u64) -> Option<u64
                 found.end = at + 16;
                 return Some(found);
             }
+            HWCAP => found.hwcaps_at[0] = Some(at + 8),
+            HWCAP2 => found.hwcaps_at[1] = Some(at + 8),
             RANDOM => found.random_at = Some(value),
             VDSO => (found.vdso_at, found.vdso_entry_at) = (Some(value), Some(at)),
             _ => {}
@@ -97,12 +103,13 @@ mod tests {
     #[test]
     fn the_vector_stands_behind_arguments_and_environment() {
         let words = [
-            2, 11, 12, 0, 21, 22, 23, 0, 6, 4096, VDSO, 0x1234, RANDOM, 0x5678, END, 0,
+            2, 11, 12, 0, 21, 22, 23, 0, HWCAP2, 3, VDSO, 0x1234, RANDOM, 0x5678, END, 0,
         ];
         let expected = Auxv {
             random_at: Some(0x5678),
             vdso_at: Some(0x1234),
             vdso_entry_at: Some(0x7000 + 10 * 8),
+            hwcaps_at: [None, Some(0x7000 + 9 * 8)],
             end: 0x7000 + 16 * 8,
         };
         assert_eq!(read_words(&words), Some(expected));

@@ -1,5 +1,8 @@
 //! The vDSO: a small shared library that the kernel maps into every process.
 
+use crate::arch::page::{REDIRECT_BYTES, VDSO_PREFIX};
+use crate::arch::{CODE_ALIGNMENT, SYSCALL};
+
 /// A function of it that would answer without a system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Function {
@@ -13,7 +16,7 @@ pub(crate) enum Function {
 
 impl Function {
     fn named(name: &[u8]) -> Option<Self> {
-        Some(match name.strip_prefix(b"__vdso_")? {
+        Some(match name.strip_prefix(VDSO_PREFIX)? {
             b"clock_gettime" => Self::ClockGettime,
             b"gettimeofday" => Self::Gettimeofday,
             b"time" => Self::Time,
@@ -42,9 +45,8 @@ const DYNAMIC_SYMBOLS: u64 = 6;
 
 const SEGMENT_BYTES: usize = 56;
 const SYMBOL_BYTES: usize = 24;
-/// So many bytes are written over a function.
-const REDIRECT: u64 = 8;
-const SYSCALL: [u8; 2] = [0x0f, 0x05];
+/// What is written over a function.
+const REDIRECT: u64 = REDIRECT_BYTES as u64;
 
 impl Vdso {
     /// Reads the image as it stands in memory. `None` when it is not understood.
@@ -67,9 +69,10 @@ impl Vdso {
                 let end = offset.saturating_add(length).min(bytes.len());
                 let code = bytes.get(offset..end)?;
                 let calls = code
-                    .windows(2)
+                    .windows(SYSCALL.len())
                     .enumerate()
-                    .filter(|(_, pair)| *pair == SYSCALL);
+                    .step_by(CODE_ALIGNMENT)
+                    .filter(|(_, instruction)| *instruction == SYSCALL);
                 syscalls_at.extend(calls.map(|(at, _)| (offset + at) as u64));
             }
         }
@@ -78,7 +81,7 @@ impl Vdso {
         let stays = |at: &u64| {
             functions
                 .iter()
-                .all(|(_, f)| at + 2 <= *f || *at >= f + REDIRECT)
+                .all(|(_, f)| at + SYSCALL.len() as u64 <= *f || *at >= f + REDIRECT)
         };
         let syscall_at = syscalls_at.into_iter().find(stays);
         Some(Self {
@@ -92,7 +95,7 @@ impl Vdso {
         self.functions.iter().copied()
     }
 
-    /// How far into the image an instruction `syscall` stands.
+    /// How far into the image an instruction stands that makes a call.
     pub(crate) fn syscall_offset(&self) -> Option<u64> {
         self.syscall_at
     }
@@ -185,7 +188,7 @@ mod tests {
         for wanted in [
             Function::ClockGettime,
             Function::Gettimeofday,
-            Function::Time,
+            Function::ClockGetres,
         ] {
             assert!(
                 vdso.functions().any(|(found, _)| found == wanted),
@@ -193,7 +196,7 @@ mod tests {
             );
         }
         let at = vdso.syscall_offset().expect("a system call") as usize;
-        assert_eq!(bytes[at..at + 2], SYSCALL);
+        assert!(bytes[at..].starts_with(&SYSCALL));
     }
 
     proptest! {
@@ -211,7 +214,7 @@ mod tests {
             bytes.truncate(length);
             if let Some(vdso) = Vdso::parse(&bytes) {
                 for (_, offset) in vdso.functions() {
-                    prop_assert!(offset as usize + 8 <= bytes.len());
+                    prop_assert!(offset as usize + REDIRECT_BYTES <= bytes.len());
                 }
             }
         }

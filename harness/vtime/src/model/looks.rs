@@ -3,7 +3,7 @@
 //! Each takes a microsecond, and twice as long after every eight in a row, up to 128 µs. A program
 //! that polls has few of them in a second then; one that works, and gives way or looks around
 //! a thousand times in between, loses an eighth of a second. The clock page does the same sums: see
-//! `image/page.S`.
+//! `page.S` in `arch`.
 
 use std::collections::BTreeSet;
 

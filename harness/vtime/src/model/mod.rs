@@ -1,7 +1,6 @@
 //! What is decided, as pure state machines: no processes, no clock, no I/O.
 
 pub(crate) mod clock;
-pub(crate) mod cpuid;
 pub(crate) mod entropy;
 pub(crate) mod files;
 pub(crate) mod futex;

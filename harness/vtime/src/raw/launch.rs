@@ -12,6 +12,7 @@ use libc::{c_int, c_ulong, pid_t, sock_filter};
 use sandbox::{Forked, Init, Sandbox};
 
 use super::trace::{self, Stop, Waited};
+use crate::arch::Registers;
 
 const NO_RANDOM_ADDRESSES: c_ulong = 0x0004_0000;
 const TSC_SIGSEGV: c_ulong = 2;
@@ -48,6 +49,7 @@ pub(crate) enum Step {
     Fork,
     Sandbox,
     Trace,
+    Registers,
     Filter,
     Directory,
     Execute,
@@ -65,12 +67,6 @@ type Report = [i32; 3];
 
 /// Starts a program; returns when it is stopped at the event of its execve.
 pub(crate) fn launch(launch: &Launch<'_>) -> Result<Launched, Failed> {
-    let failed = |step| {
-        move |error: io::Error| Failed {
-            step,
-            errno: error.raw_os_error().unwrap_or(0),
-        }
-    };
     let (ours, theirs) = super::descriptors::pipe().map_err(failed(Step::Fork))?;
     let args = pointers(launch.args);
     let env = pointers(launch.env);
@@ -81,50 +77,58 @@ pub(crate) fn launch(launch: &Launch<'_>) -> Result<Launched, Failed> {
         Forked::Parent { child, init } => (child, init),
     };
     drop(theirs);
-    let stopped = follow(tid);
-    let report = read_report(&ours);
-    if stopped && report[0] == 0 {
-        return Ok(Launched {
-            tid,
-            init,
-            fixed_addresses: report[2] & 1 != 0,
-            traps_tsc: report[2] & 2 != 0,
-        });
+    let followed = follow(tid);
+    if followed.is_err() {
+        trace::signal_process(tid, libc::SIGKILL);
+        while !matches!(
+            trace::wait(tid),
+            Waited::Gone | Waited::Stop(Stop::Ended(_))
+        ) {}
     }
-    trace::signal_process(tid, libc::SIGKILL);
-    while !matches!(
-        trace::wait(tid),
-        Waited::Gone | Waited::Stop(Stop::Ended(_))
-    ) {}
-    let step = match report[0] {
-        1 => Step::Filter,
-        2 => Step::Directory,
-        3 => Step::Execute,
-        5 => Step::Sandbox,
+    let [step, errno, flags] = read_report(&ours);
+    let step = match (followed, step) {
+        (Ok(()), _) => {
+            return Ok(Launched {
+                tid,
+                init,
+                fixed_addresses: flags & 1 != 0,
+                traps_tsc: flags & 2 != 0,
+            });
+        }
+        (Err(Some(failed)), _) => return Err(failed),
+        (_, 1) => Step::Filter,
+        (_, 2) => Step::Directory,
+        (_, 3) => Step::Execute,
+        (_, 5) => Step::Sandbox,
         _ => Step::Trace,
     };
-    Err(Failed {
-        step,
-        errno: report[1],
-    })
+    Err(Failed { step, errno })
 }
 
-/// From the child's first stop to the event of its execve.
-fn follow(tid: pid_t) -> bool {
-    let mut options_set = false;
+/// From the child's first stop to the event of its execve. The error is `None` when the child has
+/// ended: its report says why.
+fn follow(tid: pid_t) -> Result<(), Option<Failed>> {
+    let mut is_first = true;
     loop {
         match trace::wait(tid) {
             Waited::Interrupted => {}
-            Waited::Stop(Stop::Exec) => return true,
-            Waited::Gone | Waited::Stop(Stop::Ended(_)) => return false,
+            Waited::Stop(Stop::Exec) => return Ok(()),
+            Waited::Gone | Waited::Stop(Stop::Ended(_)) => return Err(None),
             Waited::Stop(_) => {
-                if !options_set && trace::set_options(tid).is_err() {
-                    return false;
+                if std::mem::take(&mut is_first) {
+                    trace::set_options(tid).map_err(failed(Step::Trace))?;
+                    Registers::read(tid).map_err(failed(Step::Registers))?;
                 }
-                options_set = true;
                 trace::go_on(tid, 0);
             }
         }
+    }
+}
+
+fn failed(step: Step) -> impl Fn(io::Error) -> Failed {
+    move |error| Failed {
+        step,
+        errno: error.raw_os_error().unwrap_or(0),
     }
 }
 
@@ -254,5 +258,50 @@ unsafe fn filter(program: &[sock_filter]) -> bool {
             0,
             &raw const program,
         ) == 0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::command::Error;
+    use crate::probe::try_program;
+
+    /// What the probe finds in a thread to which the kernel refuses these requests of ptrace.
+    fn probed_without(requests: [u32; 2], errno: i32) -> Result<(), Error> {
+        let (load, equal, answer) = (0x20, 0x15, 0x06);
+        let program = [
+            (load, 0, 0, 0),
+            (equal, 0, 4, libc::SYS_ptrace as u32),
+            (load, 0, 0, 16),
+            (equal, 1, 0, requests[0]),
+            (equal, 0, 1, requests[1]),
+            (answer, 0, 0, libc::SECCOMP_RET_ERRNO | errno as u32),
+            (answer, 0, 0, libc::SECCOMP_RET_ALLOW),
+        ]
+        .map(|(code, jt, jf, k)| libc::sock_filter { code, jt, jf, k });
+        let probing = std::thread::spawn(move || {
+            // SAFETY: plain numbers, and a filter that only this thread and its children get.
+            unsafe {
+                libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+                assert!(super::filter(&program));
+            }
+            try_program("/bin/true").map(drop)
+        });
+        probing.join().expect("it ends")
+    }
+
+    #[test]
+    fn under_translation_the_probe_says_no() {
+        if crate::probe().is_err() {
+            return;
+        }
+        assert!(probed_without([u32::MAX; 2], libc::EIO).is_ok());
+        // Rosetta refuses both ways to read registers; QEMU refuses all, so also to be traced.
+        for (requests, errno) in [([12, 0x4204], libc::EIO), ([0, 0], libc::ENOSYS)] {
+            let found = probed_without(requests, errno);
+            let is_told = matches!(&found, Err(Error::Unavailable { what, .. })
+                if what.contains("Rosetta or QEMU"));
+            assert!(is_told, "{found:?}");
+        }
     }
 }

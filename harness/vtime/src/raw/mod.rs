@@ -1,8 +1,7 @@
-//! The only files with `unsafe`: thin, checked wrappers around the kernel's calls. They decide
-//! nothing.
+//! Thin, checked wrappers around the kernel's calls. They decide nothing. All `unsafe` is here, and
+//! in `arch`.
 
 pub(crate) mod descriptors;
-pub(crate) mod faults;
 pub(crate) mod launch;
 pub(crate) mod trace;
 pub(crate) mod watch;

@@ -6,8 +6,9 @@
 
 use std::io;
 
-use libc::{c_int, c_void, iovec, pid_t, user_regs_struct};
+use libc::{c_int, c_void, iovec, pid_t};
 
+use crate::arch::{IS_CODE_COHERENT, Registers};
 use crate::command::Exit;
 
 /// A thread, by its real id.
@@ -59,83 +60,6 @@ pub(crate) enum Waited {
     Gone,
 }
 
-/// Registers of a stopped thread, with the names that system calls give them.
-#[derive(Clone, Copy)]
-pub(crate) struct Registers(user_regs_struct);
-
-impl Registers {
-    /// The number of the call it is about to make.
-    pub(crate) fn call(&self) -> i64 {
-        self.0.orig_rax.cast_signed()
-    }
-
-    pub(crate) fn arg(&self, index: usize) -> u64 {
-        let r = &self.0;
-        [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9][index]
-    }
-
-    pub(crate) fn set_arg(&mut self, index: usize, value: u64) {
-        let r = &mut self.0;
-        *[
-            &mut r.rdi, &mut r.rsi, &mut r.rdx, &mut r.r10, &mut r.r8, &mut r.r9,
-        ][index] = value;
-    }
-
-    /// Makes another call of the one it is about to make.
-    pub(crate) fn set_call(&mut self, number: i64) {
-        self.0.orig_rax = number.cast_unsigned();
-        self.0.rax = number.cast_unsigned();
-    }
-
-    pub(crate) fn result(&self) -> i64 {
-        self.0.rax.cast_signed()
-    }
-
-    /// Skips the call and gives it this result.
-    pub(crate) fn set_result(&mut self, value: i64) {
-        self.0.orig_rax = u64::MAX;
-        self.0.rax = value.cast_unsigned();
-    }
-
-    /// Goes back before the call, so that it will be made when the thread goes on.
-    pub(crate) fn redo(&mut self, number: i64) {
-        self.0.rip -= 2;
-        self.0.orig_rax = u64::MAX;
-        self.0.rax = number.cast_unsigned();
-    }
-
-    pub(crate) fn stack_pointer(&self) -> u64 {
-        self.0.rsp
-    }
-
-    pub(crate) fn set_stack_pointer(&mut self, at: u64) {
-        self.0.rsp = at;
-    }
-
-    pub(crate) fn instruction(&self) -> u64 {
-        self.0.rip
-    }
-
-    /// Continues at `at` instead, as if no call was being made.
-    pub(crate) fn jump(&mut self, at: u64) {
-        self.0.rip = at;
-        self.0.orig_rax = u64::MAX;
-    }
-
-    /// `rax`, `rbx`, `rcx`, `rdx`.
-    pub(crate) fn general(&self) -> [u64; 4] {
-        [self.0.rax, self.0.rbx, self.0.rcx, self.0.rdx]
-    }
-
-    pub(crate) fn set_general(&mut self, [a, b, c, d]: [u64; 4]) {
-        (self.0.rax, self.0.rbx, self.0.rcx, self.0.rdx) = (a, b, c, d);
-    }
-
-    pub(crate) fn skip_instruction(&mut self, length: u64) {
-        self.0.rip += length;
-    }
-}
-
 /// Sets what is traced of a stopped thread; its children inherit it.
 pub(crate) fn set_options(tid: Tid) -> io::Result<()> {
     ask(libc::PTRACE_SETOPTIONS, tid, NOTHING, OPTIONS as usize)
@@ -153,19 +77,11 @@ pub(crate) fn go_on_to_call_end(tid: Tid, signal: c_int) {
 
 /// The registers of a stopped thread; `None` when it was killed meanwhile.
 pub(crate) fn registers(tid: Tid) -> Option<Registers> {
-    // SAFETY: an all-zero register set is a valid value, and the kernel fills it.
-    let mut regs: user_regs_struct = unsafe { std::mem::zeroed() };
-    ask(libc::PTRACE_GETREGS, tid, NOTHING, (&raw mut regs) as usize).ok()?;
-    Some(Registers(regs))
+    Registers::read(tid).ok()
 }
 
 pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
-    let _gone = ask(
-        libc::PTRACE_SETREGS,
-        tid,
-        NOTHING,
-        (&raw const registers.0) as usize,
-    );
+    let _gone = registers.write(tid);
 }
 
 /// The signals that a stopped thread blocks, bit 0 for signal 1.
@@ -285,10 +201,24 @@ pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     usize::try_from(wrote) == Ok(bytes.len())
 }
 
-/// Writes eight bytes even where the process itself may not write.
-pub(crate) fn poke(tid: Tid, address: u64, word: [u8; 8]) -> bool {
-    let value = usize::from_le_bytes(word);
-    ask(libc::PTRACE_POKEDATA, tid, address as usize, value).is_ok()
+/// Writes words of eight bytes even where the process itself may not write. The kernel clears
+/// them from the instruction cache.
+pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
+    let (words, rest) = bytes.as_chunks();
+    let write = |(word, at): (&[u8; 8], usize)| {
+        ask(libc::PTRACE_POKEDATA, tid, at, usize::from_le_bytes(*word)).is_ok()
+    };
+    let places = (address as usize..).step_by(8);
+    rest.is_empty() && words.iter().zip(places).all(write)
+}
+
+/// Writes code, in words of eight bytes, where the process may write itself.
+pub(crate) fn write_code(tid: Tid, address: u64, code: &[u8]) -> bool {
+    if IS_CODE_COHERENT {
+        write_memory(tid, address, code)
+    } else {
+        poke(tid, address, code)
+    }
 }
 
 /// Sends a signal to one thread.
@@ -326,7 +256,8 @@ pub(crate) fn signal_from_timer(
     }
 }
 
-fn ask(request: libc::c_uint, tid: Tid, address: usize, data: usize) -> io::Result<()> {
+/// One request to ptrace. `address` and `data` must be what the request takes them for.
+pub(crate) fn ask(request: libc::c_uint, tid: Tid, address: usize, data: usize) -> io::Result<()> {
     // SAFETY: callers pass addresses of live values of the right type where the request wants one.
     let got = unsafe { libc::ptrace(request, tid, address as *mut c_void, data as *mut c_void) };
     if got < 0 {

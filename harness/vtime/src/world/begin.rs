@@ -6,6 +6,8 @@ use std::os::unix::ffi::OsStrExt;
 
 use super::World;
 use super::table::{Process, ProcessId, Resume, Sites, State, Thread, ThreadId};
+use crate::arch::page::{ADDRESS, redirect};
+use crate::arch::{self, HIDDEN_HWCAPS, Registers, faults};
 use crate::command::{Command, Error};
 use crate::filter;
 use crate::image::{page, stack, vdso::Vdso};
@@ -15,9 +17,8 @@ use crate::model::looks::Looks;
 use crate::model::runtimes;
 use crate::model::signals::Actions;
 use crate::raw::descriptors::{handle, pipe, without_waiting};
-use crate::raw::faults::{self, SET_CPUID};
 use crate::raw::launch::{Failed, Launch, Step, launch};
-use crate::raw::trace::{self, Registers, Stop, Tid, Waited};
+use crate::raw::trace::{self, Stop, Tid, Waited};
 
 /// An auxiliary entry that is to be ignored.
 const IGNORE: u64 = 1;
@@ -178,7 +179,7 @@ impl World {
     }
 
     /// Prepares the memory of a thread that is stopped at the event of its execve: seeded bytes
-    /// where libraries take chance from, clocks in a page of ours, no `cpuid` past us.
+    /// where libraries take chance from, clocks in a page of ours, the processor hidden.
     pub(super) fn prepare(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
         let process = self.process_of_mut(id);
@@ -203,6 +204,7 @@ impl World {
             self.process_of_mut(id).entropy.fill(&mut bytes);
             memory.write(at, &bytes);
         }
+        hide_features(memory, &auxv);
         let image = auxv
             .vdso_at
             .and_then(|at| Some((at, read_vdso(memory, at)?)));
@@ -226,7 +228,7 @@ impl World {
     }
 
     fn hide_processor(&mut self, id: ThreadId, caller: &Caller) {
-        if caller.call(libc::SYS_arch_prctl, [SET_CPUID, 0, 0, 0, 0, 0]) != Some(0) {
+        if !arch::hide(|number, args| caller.call(number, args)) {
             self.abilities.hides_random_numbers = false;
             self.ledger.note(
                 None,
@@ -247,29 +249,44 @@ impl World {
         const READ_WRITE_EXECUTE: u64 = 7;
         const PRIVATE_FIXED_ANONYMOUS: u64 = 0x32;
         let args = [
-            page::ADDRESS,
+            ADDRESS,
             4096,
             READ_WRITE_EXECUTE,
             PRIVATE_FIXED_ANONYMOUS,
             u64::MAX,
             0,
         ];
-        if caller.call(libc::SYS_mmap, args) != Some(page::ADDRESS.cast_signed()) {
+        if caller.call(libc::SYS_mmap, args) != Some(ADDRESS.cast_signed()) {
             return false;
         }
         let bases = self.page_bases(id);
         let moment = self.moment(id);
         let page = page::build(moment, &bases);
-        if !Memory(caller.tid).write(page::ADDRESS, &page[..]) {
+        if !trace::write_code(caller.tid, ADDRESS, &page[..]) {
             return false;
         }
         for (function, offset) in vdso.functions() {
-            trace::poke(caller.tid, vdso_at + offset, page::redirect(function));
+            trace::poke(
+                caller.tid,
+                vdso_at + offset,
+                &redirect(page::entry(function)),
+            );
         }
         let process = self.process_of_mut(id);
         process.page = Some(moment);
         process.page_bases = bases;
         true
+    }
+}
+
+/// Denies those features of the processor that would make a run its own.
+fn hide_features(memory: Memory, auxv: &stack::Auxv) {
+    for (at, hidden) in auxv.hwcaps_at.into_iter().zip(HIDDEN_HWCAPS) {
+        if let Some(at) = at.filter(|_| hidden != 0)
+            && let Some(features) = memory.u64(at)
+        {
+            memory.write(at, &(features & !hidden).to_le_bytes());
+        }
     }
 }
 
@@ -293,17 +310,14 @@ fn add_arguments(memory: Memory, registers: &mut Registers) {
 struct Caller {
     tid: Tid,
     registers: Registers,
-    /// Where an instruction `syscall` stands.
+    /// Where an instruction stands that makes a call.
     syscall_at: u64,
 }
 
 impl Caller {
     fn call(&self, number: i64, args: [u64; 6]) -> Option<i64> {
         let mut registers = self.registers;
-        registers.jump(self.syscall_at);
-        let mut general = registers.general();
-        general[0] = number.cast_unsigned();
-        registers.set_general(general);
+        registers.call_from(self.syscall_at, number);
         for (index, value) in args.into_iter().enumerate() {
             registers.set_arg(index, value);
         }
@@ -334,6 +348,18 @@ fn read_vdso(memory: Memory, at: u64) -> Option<Vdso> {
     Vdso::parse(&bytes)
 }
 
+fn translated(error: &std::io::Error) -> Error {
+    Error::Unavailable {
+        what: format!(
+            "registers of programs cannot be read here, as when Rosetta or QEMU translates them \
+             for another processor ({error})"
+        ),
+        hint: "use --time real, or the splitbrain for this machine's own processor; in Docker \
+               leave out --platform"
+            .to_owned(),
+    }
+}
+
 fn start_error(failed: Failed, command: &Command) -> Error {
     let error = std::io::Error::from_raw_os_error(failed.errno);
     let what = match failed.step {
@@ -341,6 +367,9 @@ fn start_error(failed: Failed, command: &Command) -> Error {
         Step::Directory => format!("{}: {error}", command.directory.display()),
         Step::Sandbox => format!("its sandbox: {error}"),
         Step::Fork => format!("fork: {error}"),
+        // QEMU has no ptrace; Rosetta has it, but no registers to show.
+        Step::Trace if failed.errno == libc::ENOSYS => return translated(&error),
+        Step::Registers => return translated(&error),
         Step::Trace | Step::Filter => {
             return Error::Unavailable {
                 what: format!("tracing programs is not allowed here ({error})"),

@@ -5,6 +5,7 @@
 
 use super::World;
 use super::table::{Amend, ProcessId, Resume, State, ThreadId, TimerKey, Wait};
+use crate::arch::CHILD_TID_ARG;
 use crate::command::Exit;
 use crate::image::page::Moment;
 use crate::memory::Memory;
@@ -39,7 +40,7 @@ impl World {
         let shown = match self.add_thread(child, process) {
             Some(id) => {
                 if flags & CHILD_CLEARTID != 0 {
-                    self.thread_mut(id).clear_tid_at = registers.arg(3);
+                    self.thread_mut(id).clear_tid_at = registers.arg(CHILD_TID_ARG);
                 }
                 self.make_ready(id, Resume::GoOn);
                 self.ids.to_virtual(child).unwrap_or(child)
@@ -50,7 +51,7 @@ impl World {
             Memory(tid).write(registers.arg(2), &shown.to_le_bytes());
         }
         if flags & CHILD_SETTID != 0 {
-            Memory(child).write(registers.arg(3), &shown.to_le_bytes());
+            Memory(child).write(registers.arg(CHILD_TID_ARG), &shown.to_le_bytes());
         }
         self.thread_mut(parent).amend = Amend {
             result: Some(i64::from(shown)),

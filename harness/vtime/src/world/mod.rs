@@ -7,7 +7,6 @@
 //! - `family`: births, programs and deaths.
 //! - `images`: which programs take chance from the processor.
 //! - `inject`: calls that a waiting thread makes for us.
-//! - `instructions`: what would show the processor.
 //! - `sites`: calls that are answered where they are made.
 //! - `signals`: what a signal does to who waits.
 //! - `stdio`: stdin, stdout and stderr of nodes.
@@ -20,7 +19,6 @@ mod effort;
 mod family;
 mod images;
 mod inject;
-mod instructions;
 mod signals;
 mod sites;
 mod stdio;
@@ -30,11 +28,11 @@ mod trouble;
 mod turns;
 mod waits;
 
-use std::arch::x86_64::CpuidResult;
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
 use crate::abilities::Abilities;
+use crate::arch::Instructions;
 use crate::command::{Command, Error, Event, Progress, Settings, Skew, TimeNs, What};
 use crate::machine_time::machine_time_ns;
 use crate::model::futex::Futexes;
@@ -74,8 +72,7 @@ pub struct World {
     pub(crate) ledger: Ledger,
     pub(crate) standins: StandIns,
     images: images::Images,
-    /// What `cpuid` shows, by leaf and subleaf; asking the processor is slow.
-    cpuid: BTreeMap<(u32, u32), CpuidResult>,
+    instructions: Instructions,
     pub(crate) abilities: Abilities,
     figures: Figures,
     next_id: u32,
@@ -130,7 +127,7 @@ impl World {
             ledger: Ledger::default(),
             standins: StandIns::default(),
             images: images::Images::default(),
-            cpuid: BTreeMap::new(),
+            instructions: Instructions::default(),
             abilities: Abilities::default(),
             figures: Figures::default(),
             next_id: 0,

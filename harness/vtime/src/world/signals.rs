@@ -2,6 +2,7 @@
 
 use super::World;
 use super::table::{ProcessId, Resume, Sender, State, ThreadId, Wait};
+use crate::arch::legacy;
 use crate::calls;
 use crate::memory::Memory;
 use crate::model::signals::{Action, Effect, Waiting, bit, receiver};
@@ -70,6 +71,23 @@ impl World {
             self.thread_mut(id).signal = signal;
             self.go_on(id);
         }
+    }
+
+    /// Answers an instruction that faults because what it shows differs from run to run.
+    fn instruction_is_answered(&mut self, id: ThreadId) -> bool {
+        let tid = self.thread(id).tid;
+        let mut instructions = std::mem::take(&mut self.instructions);
+        let read_clock_ns = || {
+            let local_ns = self.read_clock(id);
+            self.clock_of(id).monotonic_ns(local_ns)
+        };
+        let after = trace::registers(tid)
+            .and_then(|registers| instructions.answer(registers, Memory(tid), read_clock_ns));
+        self.instructions = instructions;
+        if let Some(registers) = &after {
+            trace::set_registers(tid, registers);
+        }
+        after.is_some()
     }
 
     /// The kernel has written to memory what it knows of a signal: what programs see comes in its
@@ -338,7 +356,7 @@ impl World {
         let thread = self.thread(id);
         match thread.registers.call() {
             libc::SYS_rt_sigtimedwait => Memory(thread.tid).u64(thread.registers.arg(0)),
-            libc::SYS_pause => Some(0),
+            legacy::SYS_pause => Some(0),
             _ => self.own_mask(id).map(|_| 0),
         }
     }

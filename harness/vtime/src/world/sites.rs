@@ -2,8 +2,9 @@
 
 use super::World;
 use super::table::{State, ThreadId, Wait};
+use crate::arch::sites::{self, SITE_END};
 use crate::command::Schedule;
-use crate::image::sites::{self, AREA_BYTES, AREAS, COPY_BYTES, SITE_END};
+use crate::image::sites::{AREA_BYTES, COPY_BYTES};
 use crate::memory::Memory;
 use crate::raw::trace;
 
@@ -18,7 +19,7 @@ impl World {
         let (call, after) = (registers.call(), registers.instruction());
         let is_fair = matches!(self.settings.schedule, Schedule::Fair);
         let process = self.process_of_mut(id);
-        if !sites::answers(call) || !is_fair || process.page.is_none() {
+        if !sites::CALLS.contains(&call) || !is_fair || process.page.is_none() {
             return;
         }
         process.sites.calls += 1;
@@ -34,9 +35,7 @@ impl World {
 
     fn settle(&mut self, id: ThreadId, call: i64, site_at: u64) -> Option<()> {
         let memory = Memory(self.thread(id).tid);
-        let area = AREAS
-            .into_iter()
-            .find(|area| sites::reaches(*area, site_at))?;
+        let area = sites::area(site_at)?;
         let bytes = memory.bytes(site_at)?;
         let known = self.process_of(id).sites.next.get(&area).copied();
         let copy_at = known.unwrap_or(area);
@@ -46,12 +45,12 @@ impl World {
                 self.map(id, area)?;
             }
             let next = copy_at + COPY_BYTES;
-            if next > area + AREA_BYTES || !memory.write(copy_at, copy) {
+            if next > area + AREA_BYTES || !trace::write_code(memory.0, copy_at, copy) {
                 return None;
             }
             self.process_of_mut(id).sites.next.insert(area, next);
         }
-        trace::poke(memory.0, change.at, change.code).then_some(())
+        trace::poke(memory.0, change.at, &change.code).then_some(())
     }
 
     /// Has the thread map memory for copies.

@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use bytes::BytesMut;
 
+use crate::arch::Registers;
 use crate::command::{Exit, TimeNs};
 use crate::image::page::Moment;
 use crate::model::clock::NodeClock;
@@ -15,7 +16,7 @@ use crate::model::entropy::Entropy;
 use crate::model::files::Files;
 use crate::model::looks::Looks;
 use crate::model::signals::Actions;
-use crate::raw::trace::{Registers, Tid};
+use crate::raw::trace::Tid;
 
 /// A thread of this world; never given twice.
 pub(crate) type ThreadId = u32;

@@ -11,6 +11,7 @@ use syscalls::Sysno;
 use super::World;
 use super::table::{self, Resume, ThreadId, Wait};
 use crate::command::TimeNs;
+use crate::memory::Memory;
 use crate::raw::descriptors::borrow;
 use crate::raw::trace::{self, Stop, Waited};
 use crate::raw::watch::{Doing, doing};
@@ -118,7 +119,7 @@ impl World {
         let Some(registers) = trace::registers(tid) else {
             return true;
         };
-        if registers.result() >= 0 {
+        if !registers.was_interrupted(Memory(tid)) {
             let node = self.node_of(id);
             let what = format!("it wrote a part only in {blocked}, which had no room for all");
             self.ledger.lowers(Some(node), what);

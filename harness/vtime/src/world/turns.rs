@@ -3,11 +3,11 @@
 use super::World;
 use super::table::{Amend, Resume, State, ThreadId, Wait};
 use super::trouble::Watched;
+use crate::arch::faults;
 use crate::calls::{self, Answer};
 use crate::command::TimeNs;
 use crate::memory::Memory;
 use crate::model::schedule::FAIR_CALLS;
-use crate::raw::faults;
 use crate::raw::trace::{self, Stop, Waited};
 
 /// What a call costs in a turn without any wait: who only makes calls must see time pass.
@@ -198,17 +198,13 @@ impl World {
         };
         for (index, value) in amend.args.iter().enumerate() {
             if let Some(value) = value {
-                registers.set_arg(index, *value);
+                registers.restore_arg(index, *value);
             }
         }
         if let Some(result) = amend.result
             && registers.result() > 0
         {
-            registers.set_general({
-                let mut general = registers.general();
-                general[0] = result.cast_unsigned();
-                general
-            });
+            registers.replace_result(result);
         }
         trace::set_registers(thread.tid, &registers);
         if let Some((at, value)) = amend.memory

@@ -37,6 +37,7 @@ fn the_seed_decides_all_chance_and_nothing_else_gets_in() {
     assert_eq!(line(&text, "ids"), "ids 10000 1 10000 10000 10000");
     assert_eq!(line(&text, "processors"), "processors 1 1 1");
     assert_eq!(line(&other, "processors"), "processors 4 4 4");
+    assert_eq!(line(&text, "its own chance"), "its own chance 0");
     assert_eq!(line(&text, "on"), "on 0 0 0");
     assert_eq!(line(&text, "/proc/10000/comm"), "/proc/10000/comm: program");
     assert_eq!(line(&text, "self"), "self 10000");

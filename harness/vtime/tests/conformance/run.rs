@@ -1,5 +1,6 @@
 //! Runs a program of `programs/` in a world.
 
+use std::env::consts::ARCH;
 use std::ffi::CString;
 use std::path::{Path, PathBuf};
 use std::process;
@@ -32,7 +33,13 @@ impl Program {
         }
         let directory = tempfile::tempdir().expect("a directory");
         let done = process::Command::new("cc")
-            .args(["-O1", "-w", "-pthread", "-o"])
+            .args(["-O1", "-w", "-pthread", "-I"])
+            .arg(
+                Path::new(env!("CARGO_MANIFEST_DIR"))
+                    .join("src/arch")
+                    .join(ARCH),
+            )
+            .arg("-o")
             .arg(directory.path().join("program"))
             .arg(programs().join(format!("{name}.c")))
             .arg("-lrt")

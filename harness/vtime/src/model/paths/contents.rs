@@ -5,6 +5,7 @@
 use std::fmt::Write;
 
 use super::Shown;
+use crate::arch::cpuinfo;
 use crate::model::clock::{MONOTONIC_NS, WALL_NS};
 
 /// As `sysinfo` tells it.
@@ -44,7 +45,7 @@ pub(super) fn of_machine(parts: &[&str], shown: &Shown) -> Option<String> {
         "loadavg" => Some(format!("0.00 0.00 0.00 1/100 {}\n", shown.process)),
         "cpuinfo" => Some(
             (0..shown.cpus.max(1))
-                .map(|cpu| processor(cpu, shown.cpus))
+                .map(|cpu| cpuinfo(cpu, shown.cpus.max(1), KHZ / 1000))
                 .collect(),
         ),
         "vmstat" => Some(virtual_memory()),
@@ -126,25 +127,6 @@ fn processor_times(cpus: u32) -> String {
          softirq 0 0 0 0 0 0 0 0 0 0 0\n"
     );
     text
-}
-
-/// One entry of `/proc/cpuinfo`: what every processor of this family has.
-fn processor(cpu: u32, cpus: u32) -> String {
-    let cpus = cpus.max(1);
-    let mhz = KHZ / 1000;
-    format!(
-        "processor\t: {cpu}\nvendor_id\t: GenuineIntel\ncpu family\t: 6\nmodel\t\t: 85\n\
-         model name\t: Virtual processor\nstepping\t: 0\nmicrocode\t: 0x1\n\
-         cpu MHz\t\t: {mhz}.000\ncache size\t: 1024 KB\nphysical id\t: 0\nsiblings\t: {cpus}\n\
-         core id\t\t: {cpu}\ncpu cores\t: {cpus}\napicid\t\t: {cpu}\ninitial apicid\t: {cpu}\n\
-         fpu\t\t: yes\nfpu_exception\t: yes\ncpuid level\t: 13\nwp\t\t: yes\n\
-         flags\t\t: fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 \
-         clflush mmx fxsr sse sse2 ht syscall nx rdtscp lm constant_tsc rep_good nopl cpuid pni \
-         pclmulqdq ssse3 cx16 sse4_1 sse4_2 popcnt hypervisor lahf_lm\nbugs\t\t:\n\
-         bogomips\t: {}.00\nclflush size\t: 64\ncache_alignment\t: 64\n\
-         address sizes\t: 46 bits physical, 48 bits virtual\npower management:\n\n",
-        2 * mhz
-    )
 }
 
 fn virtual_memory() -> String {

@@ -1,5 +1,6 @@
 /* What programs take for chance, and what tells one machine, process or moment from another. */
 #include "observe.h"
+#include "processor.h"
 #include <sys/auxv.h>
 #include <sys/random.h>
 #include <sys/stat.h>
@@ -29,6 +30,7 @@ int main(void) {
     show("urandom", bytes, 8);
     show("AT_RANDOM", (void *)getauxval(AT_RANDOM), 16);
     show_file("/proc/sys/kernel/random/uuid", 100);
+    printf("its own chance %lx\n", chance_of_processor());
     void *heap = malloc(100), *large = malloc(1 << 20);
     printf("addresses %p %p %p %p\n", (void *)main, heap, large, (void *)&heap);
     printf("ids %d %d %ld %d %d\n", getpid(), getppid(), syscall(SYS_gettid), getpgrp(), getsid(0));

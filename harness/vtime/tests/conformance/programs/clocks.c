@@ -1,7 +1,7 @@
 /* Clocks agree, however they are read, and none goes back. */
 #include "observe.h"
 #include <sys/times.h>
-#include <x86intrin.h>
+#include "processor.h"
 
 static long long raw(clockid_t clock) {
     struct timespec t;
@@ -54,10 +54,10 @@ int main(void) {
     long long wall = moment_of(CLOCK_REALTIME);
     MUST(wall_of_day() - wall < 10000);
     printf("time: %lld\n", (long long)time(NULL) - wall / (1000 * MS));
-    printf("time by call: %lld\n", syscall(SYS_time, NULL) - wall / (1000 * MS));
-    unsigned long long stamp = __rdtsc();
+    printf("time by call: %lld\n", time_by_call() - wall / (1000 * MS));
+    unsigned long long stamp = time_stamp_ns();
     sleep_ms(10);
-    printf("time stamp: %llu ms\n", (__rdtsc() - stamp + MS / 2) / MS);
+    printf("time stamp: %llu ms\n", (time_stamp_ns() - stamp + MS / 2) / MS);
     long long latest = moment();
     for (int i = 0; i < 500; i++) {
         long long now = i % 2 ? raw(CLOCK_MONOTONIC) : moment();

@@ -1,23 +1,18 @@
 /* Calls that are made so often that they are answered where they are made: nobody can tell. */
 #include "observe.h"
+#include "processor.h"
 #include <dirent.h>
 
 #define OFTEN 60
 
-/* What the kernel says, asked in another way than libc does. */
-static long kernel(volatile long number) {
-    long result = number;
-    __asm__ volatile("syscall" : "+a"(result) : : "rcx", "r11", "memory");
-    return result;
-}
-
 static long wrong_ids(void) {
     long wrong = 0;
     for (int i = 0; i < OFTEN; i++) {
-        wrong += getpid() != kernel(SYS_getpid);
-        wrong += gettid() != kernel(SYS_gettid);
-        wrong += syscall(SYS_getpid) != kernel(SYS_getpid);
-        wrong += syscall(SYS_gettid) != kernel(SYS_gettid);
+        wrong += getpid() != call_past_libc(SYS_getpid);
+        wrong += gettid() != call_past_libc(SYS_gettid);
+        wrong += changed_by_getpid();
+        wrong += syscall(SYS_getpid) != call_past_libc(SYS_getpid);
+        wrong += syscall(SYS_gettid) != call_past_libc(SYS_gettid);
     }
     return wrong;
 }
@@ -28,7 +23,7 @@ static long wrong_ids_of_child(int shares_memory) {
     pid_t parent = getpid();
     pid_t child = shares_memory ? vfork() : fork();
     if (child == 0) {
-        int wrong = getpid() == parent || getpid() != kernel(SYS_getpid) || gettid() != getpid();
+        int wrong = getpid() == parent || getpid() != call_past_libc(SYS_getpid) || gettid() != getpid();
         _exit(wrong);
     }
     int status;

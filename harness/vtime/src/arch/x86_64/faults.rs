@@ -17,7 +17,7 @@ use libc::{c_int, c_ulong};
 
 /// `arch_prctl`: whether `cpuid` is allowed.
 const GET_CPUID: u64 = 0x1011;
-pub(crate) const SET_CPUID: u64 = 0x1012;
+pub(super) const SET_CPUID: u64 = 0x1012;
 
 thread_local! {
     /// Whether this thread has a [`Faults`], and whether the instructions fault now.

@@ -1,34 +1,45 @@
 //! Instructions that fault here, because what they show differs from machine to machine.
 
 use std::arch::x86_64::{__cpuid_count, CpuidResult};
+use std::collections::BTreeMap;
 
-use super::World;
-use super::table::ThreadId;
+use super::registers::Registers;
+use super::{cpuid, faults};
 use crate::memory::Memory;
-use crate::model::cpuid;
-use crate::raw::{faults, trace};
 
 /// Number of answers that are cached. Most leaves ignore the subleaf, so programs leave it unset.
 const MAX_CPUID_ANSWERS: usize = 4096;
 
-impl World {
-    /// Answers `rdtsc`, `rdtscp` and `cpuid`, which fault here.
-    pub(super) fn instruction_is_answered(&mut self, id: ThreadId) -> bool {
-        let tid = self.thread(id).tid;
-        let Some(mut registers) = trace::registers(tid) else {
-            return false;
-        };
-        let Some(code) = Memory(tid)
-            .block(registers.instruction(), 3)
-            .or_else(|| Memory(tid).block(registers.instruction(), 2))
-        else {
-            return false;
-        };
-        let [a, b, c, d] = registers.general();
+/// None: programs ask `cpuid`.
+pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [0, 0];
+
+/// Has a new program make the calls by which `cpuid` faults; `rdtsc` does since its launch. Whether
+/// the processor's random numbers are hidden then.
+pub(crate) fn hide(call: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
+    call(libc::SYS_arch_prctl, [faults::SET_CPUID, 0, 0, 0, 0, 0]) == Some(0)
+}
+
+/// Answers `rdtsc`, `rdtscp` and `cpuid`.
+#[derive(Debug, Default)]
+pub(crate) struct Instructions {
+    /// What `cpuid` shows, by leaf and subleaf; asking the processor is slow.
+    cpuid: BTreeMap<(u32, u32), CpuidResult>,
+}
+
+impl Instructions {
+    /// The registers after the instruction at which a thread has faulted; `None` for other faults.
+    pub(crate) fn answer(
+        &mut self,
+        mut registers: Registers,
+        memory: Memory,
+        read_clock_ns: impl FnOnce() -> u64,
+    ) -> Option<Registers> {
+        let at = registers.instruction();
+        let code = memory.block(at, 3).or_else(|| memory.block(at, 2))?;
+        let [a, b, c, _] = registers.general();
         match code[..] {
             [0x0f, 0x31, ..] | [0x0f, 0x01, 0xf9] => {
-                let stamp = self.read_clock(id);
-                let stamp = self.clock_of(id).monotonic_ns(stamp);
+                let stamp = read_clock_ns();
                 let processor = code[1] == 0x01;
                 let third = if processor { 0 } else { c };
                 registers.set_general([stamp & 0xffff_ffff, b, third, stamp >> 32]);
@@ -39,13 +50,9 @@ impl World {
                 registers.set_general([shown.eax, shown.ebx, shown.ecx, shown.edx].map(u64::from));
                 registers.skip_instruction(2);
             }
-            _ => {
-                let _unused = d;
-                return false;
-            }
+            _ => return None,
         }
-        trace::set_registers(tid, &registers);
-        true
+        Some(registers)
     }
 
     fn shown_by_cpuid(&mut self, leaf: u32, subleaf: u32) -> CpuidResult {

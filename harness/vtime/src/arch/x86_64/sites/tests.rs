@@ -1,22 +1,6 @@
-//! Sites are recognised, and the copies are what their source says.
+//! Sites are recognised and changed.
 
 use super::*;
-use crate::image::page::tests::assembled;
-
-const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/image/sites.S");
-
-#[test]
-fn the_code_is_assembled_from_its_source() {
-    let Some(code) = assembled(SOURCE) else {
-        return;
-    };
-    if std::env::var_os("UPDATE_PAGE").is_some() {
-        std::fs::write(SOURCE.replace(".S", ".bin"), &code).expect("written");
-    } else {
-        assert_eq!(code, CODE, "run this test with UPDATE_PAGE=1");
-    }
-    assert!(code.len() as u64 <= COPY_BYTES);
-}
 
 /// The bytes of a site whose `syscall` follows these.
 fn site(before: &[u8]) -> [u8; SITE_BYTES] {
@@ -89,9 +73,8 @@ fn other_code_is_left_alone() {
 
 #[test]
 fn libraries_and_programs_have_an_area_each() {
-    let area = |at| AREAS.iter().position(|area| reaches(*area, at));
-    assert_eq!(area(0x40_1000), Some(0));
-    assert_eq!(area(0x5555_5555_4000), Some(1));
-    assert_eq!(area(0x7fff_f7d0_0000), Some(2));
+    assert_eq!(area(0x40_1000), Some(AREAS[0]));
+    assert_eq!(area(0x5555_5555_4000), Some(AREAS[1]));
+    assert_eq!(area(0x7fff_f7d0_0000), Some(AREAS[2]));
     assert_eq!(area(0x6000_0000_0000), None);
 }

@@ -1,8 +1,8 @@
 # The code of the clock page: what the functions of the vDSO are redirected to, and what answers
 # system calls where they are made.
 #
-# It is mapped at 0x20000 in every traced process; the layout stands in page.rs. Only one thread of
-# a world runs at a time, and it is stopped at system calls only, so nothing needs a lock. Each read
+# It is mapped at 0x20000 in every traced process; the layout stands in image/page.rs. Only one thread
+# of a world runs at a time, and it is stopped at system calls only, so nothing needs a lock. A read
 # of a clock takes a microsecond of the process's own time. What the page does not know goes to the
 # system call, which is trapped; so does every read once the process's time is past LIMIT, or a
 # program that only computes and reads clocks would run for seconds while others wait.

@@ -19,7 +19,7 @@ const RDPID: u32 = 1 << 22;
 const INITIAL_APIC_ID: u32 = 0xff << 24;
 
 /// What a program sees at this leaf and subleaf.
-pub(crate) fn answer(leaf: u32, subleaf: u32, real: CpuidResult) -> CpuidResult {
+pub(super) fn answer(leaf: u32, subleaf: u32, real: CpuidResult) -> CpuidResult {
     let mut shown = real;
     match (leaf, subleaf) {
         (1, _) => {

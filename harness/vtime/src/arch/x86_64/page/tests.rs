@@ -1,60 +1,9 @@
-//! The committed code is what the source says, and does what the page promises.
+//! The functions of the page do what it promises.
 
-use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::*;
-
-const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/image/page.S");
-
-/// Runs a tool; `None` when the machine lacks it.
-fn run(program: &str, args: &[&str]) -> Option<std::process::Output> {
-    match Command::new(program).args(args).output() {
-        Ok(output) => Some(output),
-        Err(error) => {
-            assert!(std::env::var_os("CI").is_none(), "{program}: {error}");
-            println!("SKIPPED: the_clock_page: {program} is not installed");
-            None
-        }
-    }
-}
-
-fn path(directory: &Path, name: &str) -> String {
-    let path: PathBuf = directory.join(name);
-    path.to_string_lossy().into_owned()
-}
-
-/// What a source is assembled to; `None` when the machine lacks the tools.
-pub(in crate::image) fn assembled(source: &str) -> Option<Vec<u8>> {
-    let directory = tempfile::tempdir().expect("a directory");
-    let (object, binary) = (
-        path(directory.path(), "code.o"),
-        path(directory.path(), "code.bin"),
-    );
-    let copies = ["-O", "binary", "-j", ".text", &object, &binary];
-    for (tool, args) in [
-        ("cc", &["-c", source, "-o", &object][..]),
-        ("objcopy", &copies),
-    ] {
-        let done = run(tool, args)?;
-        let said = String::from_utf8_lossy(&done.stderr);
-        assert!(done.status.success(), "{said}");
-    }
-    Some(std::fs::read(&binary).expect("the code"))
-}
-
-#[test]
-fn the_code_is_assembled_from_its_source() {
-    let Some(code) = assembled(SOURCE) else {
-        return;
-    };
-    if std::env::var_os("UPDATE_PAGE").is_some() {
-        std::fs::write(SOURCE.replace(".S", ".bin"), &code).expect("written");
-    } else {
-        assert_eq!(code, CODE, "run this test with UPDATE_PAGE=1");
-    }
-    assert!(CODE_AT + CODE.len() <= (SCRATCH - ADDRESS) as usize);
-}
+use crate::arch::tests::run;
+use crate::image::page::{Moment, build};
 
 /// Maps a page from a file where it belongs, calls its functions, and prints what they answer.
 const CALLER: &str = r#"
@@ -94,7 +43,7 @@ int main(int argc, char **argv) {
 #[test]
 fn its_functions_answer_as_the_real_ones_would() {
     let directory = tempfile::tempdir().expect("a directory");
-    let at = |name: &str| path(directory.path(), name);
+    let at = |name: &str| directory.path().join(name);
     std::fs::write(at("caller.c"), CALLER).expect("the source");
     let bases =
         std::array::from_fn(|clock| 1_700_000_000_000_000_000 + clock as u64 * 1_000_000_000);
@@ -104,16 +53,17 @@ fn its_functions_answer_as_the_real_ones_would() {
         ..Moment::default()
     };
     std::fs::write(at("page"), &build(moment, &bases)[..]).expect("the page");
-    let Some(done) = run("cc", &["-O1", &at("caller.c"), "-o", &at("caller")]) else {
+    let mut cc = Command::new("cc");
+    if run(cc
+        .arg("-O1")
+        .arg(at("caller.c"))
+        .arg("-o")
+        .arg(at("caller")))
+    .is_none()
+    {
         return;
-    };
-    assert!(
-        done.status.success(),
-        "{}",
-        String::from_utf8_lossy(&done.stderr)
-    );
-    let output = run(&at("caller"), &[&at("page")]).expect("it runs");
-    assert!(output.status.success());
+    }
+    let output = run(Command::new(at("caller")).arg(at("page"))).expect("it runs");
     let expected = "0 0 1700000000.500001000\n\
                     1 0 1700000001.500002000\n\
                     4 0 1700000004.500003000\n\

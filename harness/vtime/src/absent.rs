@@ -1,0 +1,101 @@
+//! A system without virtual time. No [`World`] can be made there, so callers need no conditions:
+//! they do what they do where tracing is forbidden.
+#![expect(missing_docs, reason = "nothing here can be called; see `world`")]
+
+use std::convert::Infallible;
+use std::env::consts::{ARCH, OS};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use crate::{Abilities, Command, Error, Event, Ledger, Level, Progress, Settings, Skew, TimeNs};
+
+/// Says that there is no virtual time.
+///
+/// # Errors
+/// Always [`Error::Unavailable`].
+pub fn probe() -> Result<Abilities, Error> {
+    Err(unavailable())
+}
+
+fn unavailable() -> Error {
+    Error::Unavailable {
+        what: format!("this build for {OS} on {ARCH} cannot trace programs, so no run repeats"),
+        hint: "use --time real, or Linux on x86-64 or ARM, also in a container: docs/install.md"
+            .to_owned(),
+    }
+}
+
+/// It has no values. Privately so, or the compiler would call the code of callers unreachable.
+pub struct World(Infallible);
+
+/// Methods that cannot be called, because there is nothing to call them on.
+macro_rules! unreachable_methods {
+    ($(fn $name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {$(
+        pub fn $name(&self $(, _: $argument)*) $(-> $result)? {
+            match self.0 {}
+        }
+    )*};
+    (mut $(fn $name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {$(
+        pub fn $name(&mut self $(, _: $argument)*) $(-> $result)? {
+            match self.0 {}
+        }
+    )*};
+}
+
+impl World {
+    /// Fails like [`probe`].
+    ///
+    /// # Errors
+    /// Always [`Error::Unavailable`].
+    pub fn new(_settings: Settings, _nodes: usize) -> Result<Self, Error> {
+        Err(unavailable())
+    }
+
+    unreachable_methods! {
+        fn computing_time(usize) -> Duration;
+        fn figures() -> Figures;
+        fn ledger() -> &Ledger;
+        fn level() -> Level;
+        fn next_deadline_ns() -> Option<TimeNs>;
+        fn now_ns() -> TimeNs;
+        fn processor_time(usize) -> Duration;
+        fn unread_bytes(usize) -> usize;
+    }
+
+    unreachable_methods! {
+        mut
+        fn advance_to(TimeNs);
+        fn close_stdin(usize);
+        fn kill(usize);
+        fn pause(usize);
+        fn resume(usize);
+        fn run(&mut Vec<Event>) -> Progress;
+        fn send(usize, &[u8]) -> bool;
+        fn skew(usize, Skew, TimeNs);
+        fn stand_ins() -> Option<PathBuf>;
+        fn start(usize, &Command) -> Result<(), Error>;
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct Figures {
+    pub traps: u64,
+    pub turns: u64,
+    pub threads: u64,
+}
+
+/// Always over.
+#[derive(Debug)]
+pub struct Stretch(());
+
+impl Stretch {
+    #[must_use]
+    pub fn begin() -> Self {
+        Self(())
+    }
+
+    #[must_use]
+    pub fn is_over(&self) -> bool {
+        true
+    }
+}

@@ -1,0 +1,342 @@
+// The code of the clock page: what the functions of the vDSO are redirected to, and what answers
+// system calls where they are made. The layout stands in image/page.rs.
+//
+// Only one thread of a world runs at a time, and it is stopped at system calls only, so nothing
+// needs a lock or a barrier. Times and decisions are those of ../x86_64/page.S, which explains them.
+
+.set PAGE_HIGH, 0x30
+.set LOCAL, 0x00                        // and the limit behind it
+.set IDLE, 0x10
+.set PROCESS_ID, 0x14
+.set THREAD_ID, 0x18
+.set TRAPS_READS, 0x1c
+.set OTHERS, 0x1d
+.set BASES, 0x40
+.set STEP_NS, 1000
+.set SECOND_NS, 1000000000
+
+.macro page_to_x16
+    movz x16, #PAGE_HIGH, lsl #32
+.endm
+
+.macro second_to register
+    movz \register, #SECOND_NS & 0xffff
+    movk \register, #SECOND_NS >> 16, lsl #16
+.endm
+
+// x9: the process's time; branches to `else` when that is past the limit
+.macro now_to_x9 else
+    page_to_x16
+    ldp x9, x10, [x16, #LOCAL]
+    add x9, x9, #STEP_NS
+    cmp x9, x10
+    b.hi \else
+    str x9, [x16, #LOCAL]
+.endm
+
+// x10: the base of the clock in w0
+.macro base_to_x10
+    add x10, x16, #BASES
+    ldr x10, [x10, w0, uxtw #3]
+.endm
+
+// x9: nanoseconds -> x10: seconds, x9: the rest
+.macro split
+    second_to x11
+    udiv x10, x9, x11
+    msub x9, x10, x11, x9
+.endm
+
+// Branches to `else` unless the page knows the clock in w0: processor time is left to the call.
+.macro known_clock else
+    cmp w0, #11
+    b.hi \else
+    cmp w0, #2
+    b.eq \else
+    cmp w0, #3
+    b.eq \else
+.endm
+
+// Registers of the functions: only those that a C function may change (x8 to x11, x16).
+
+// clock_gettime(w0: clock, x1: timespec)                                   at 0x00
+    known_clock 1f
+    cbz x1, 1f
+    now_to_x9 1f
+    base_to_x10
+    add x9, x9, x10
+    split
+    stp x10, x9, [x1]
+    mov x0, #0
+    ret
+1:  mov x8, #113
+    svc #0
+    ret
+
+// gettimeofday(x0: timeval or 0, x1: timezone or 0)                        at 0x80
+.org 0x80
+    cbz x1, 2f
+    str xzr, [x1]
+2:  cbz x0, 3f
+    now_to_x9 4f
+    ldr x10, [x16, #BASES]
+    add x9, x9, x10
+    split
+    mov x11, #1000
+    udiv x9, x9, x11
+    stp x10, x9, [x0]
+3:  mov x0, #0
+    ret
+4:  mov x8, #169
+    svc #0
+    ret
+
+// clock_getres(w0: clock, x1: timespec or 0)                               at 0x1a0
+.org 0x1a0
+    mov x8, #114
+    svc #0
+    ret
+
+// getrandom: says that it does not exist, so that libc makes the call      at 0x1c0
+.org 0x1c0
+    mov x0, #-38
+    ret
+
+// the call in x8, which the filter lets pass from here                     at 0x1d0
+.org 0x1d0
+free_call:
+    svc #0
+    ret
+
+// The call in w8, answered where it is made: see sites.rs                  at 0x1e0
+//
+// Returns with x16 = 1 and the result in x0, or with x16 = 0 when the call is to be made. All other
+// registers and the flags are put back. The copy has made a frame of 256 bytes and saved x16 and x30
+// at its bottom; its top 16 bytes are not written, because Go keeps a frame pointer there.
+
+.set X0_X1, 16
+.set X2_X3, 32
+.set X4_X8, 48
+.set X9_X10, 64
+.set X11_X30, 80
+.set FLAGS, 96
+.set POLLFD, 104
+.set NO_TIME, 112                       // a timespec of 0
+.set STAT, 112                          // 128 bytes, when that is no longer needed
+
+.set CALL_NS, 200
+.set LOOK_NS, 1000
+.set LOOKS_A_DOUBLING, 3                // as a power of two
+.set MOST_DOUBLINGS, 7
+
+.set EPOLL_PWAIT, 22
+.set FCNTL, 25
+.set READ, 63
+.set PSELECT6, 72
+.set PPOLL, 73
+.set FSTAT, 80
+.set NANOSLEEP, 101
+.set CLOCK_NANOSLEEP, 115
+.set SCHED_YIELD, 124
+.set GETPID, 172
+.set GETTID, 178
+
+.set POLLIN, 1
+.set F_GETFL, 3
+.set O_NONBLOCK_BIT, 11
+.set EAGAIN, 11
+.set TIMER_ABSTIME, 1
+
+// struct stat: where its mode stands, and the kinds in bits 12 to 15 of that
+.set MODE, 16
+.set CHARACTERS, 2
+.set DIRECTORY, 4
+.set BLOCKS, 6
+.set FILE, 8
+
+.macro when register, number, there
+    cmp \register, #\number
+    b.eq \there
+.endm
+
+// Past the limit the call is a trap, so that others get their turn.
+.macro take_time
+    ldp x9, x10, [x16, #LOCAL]
+    cmp x9, x10
+    b.hi trap
+    add x9, x9, #CALL_NS
+    str x9, [x16, #LOCAL]
+.endm
+
+.macro trap_unless_no_time timespec
+    ldp x9, x10, [\timespec]
+    orr x9, x9, x10
+    cbnz x9, trap
+.endm
+
+.org 0x1e0
+    stp x0, x1, [sp, #X0_X1]
+    stp x2, x3, [sp, #X2_X3]
+    stp x4, x8, [sp, #X4_X8]
+    stp x9, x10, [sp, #X9_X10]
+    stp x11, x30, [sp, #X11_X30]
+    mrs x9, nzcv
+    str x9, [sp, #FLAGS]
+    stp xzr, xzr, [sp, #NO_TIME]
+    page_to_x16
+    when w8, READ, read
+    when w8, PPOLL, poll
+    when w8, EPOLL_PWAIT, epoll
+    when w8, GETPID, process_id
+    when w8, GETTID, thread_id
+    when w8, PSELECT6, select
+    when w8, CLOCK_NANOSLEEP, sleep_until
+    when w8, SCHED_YIELD, give_way
+    when w8, NANOSLEEP, sleep
+trap:
+    ldr x0, [sp, #X0_X1]
+    mov x16, #0
+    b leave
+
+process_id:
+    ldr w0, [x16, #PROCESS_ID]
+    b done
+thread_id:
+    ldr w0, [x16, #THREAD_ID]
+    b done
+
+// What a look in vain costs: see model/looks.rs. The result is in x0.
+in_vain:
+    ldr w9, [x16, #IDLE]
+    add w10, w9, #1
+    str w10, [x16, #IDLE]
+    lsr w9, w9, #LOOKS_A_DOUBLING
+    mov w10, #MOST_DOUBLINGS
+    cmp w9, w10
+    csel w9, w10, w9, hi
+    mov w10, #LOOK_NS
+    lsl w10, w10, w9
+    ldr x9, [x16, #LOCAL]
+    add x9, x9, x10
+    str x9, [x16, #LOCAL]
+    b done
+found:
+    str wzr, [x16, #IDLE]
+done:
+    mov x16, #1
+leave:
+    ldr x9, [sp, #FLAGS]
+    msr nzcv, x9
+    ldr x1, [sp, #X0_X1 + 8]
+    ldp x2, x3, [sp, #X2_X3]
+    ldp x4, x8, [sp, #X4_X8]
+    ldp x9, x10, [sp, #X9_X10]
+    ldp x11, x30, [sp, #X11_X30]
+    ret
+
+// ppoll(.., x2: timeout or 0, x3: signal mask or 0): a look that does not wait. When nothing is
+// ready, a call without a timeout of 0 is made.
+poll:
+    cbnz x3, trap
+    take_time
+    mov x11, x2
+    add x2, sp, #NO_TIME
+    bl free_call
+    cbnz x0, found
+    cbz x11, trap
+    trap_unless_no_time x11
+    b in_vain
+
+// epoll_pwait(.., w3: timeout, x4: signal mask or 0)
+epoll:
+    cbnz x4, trap
+    take_time
+    mov w11, w3
+    mov w3, #0
+    bl free_call
+    cbnz x0, found
+    cbnz w11, trap
+    b in_vain
+
+// pselect6(.., x4: timeout or 0, x5: signal mask or 0), if it does not want to wait
+select:
+    cbnz x5, trap
+    cbz x4, trap
+    trap_unless_no_time x4
+    take_time
+    bl free_call
+    cbnz x0, found
+    b in_vain
+
+// Giving way, also by a sleep that is over at once: a trap if there is a thread to give way to.
+sleep:
+    trap_unless_no_time x0
+give_way:
+    ldrb w9, [x16, #OTHERS]
+    cbnz w9, trap
+    take_time
+    mov x0, #0
+    b in_vain
+
+// clock_nanosleep(w0: clock, w1: flags, x2: how long or until when, ..)
+sleep_until:
+    when w1, TIMER_ABSTIME, 1f
+    cbnz w1, trap
+    mov x0, x2
+    b sleep
+1:  known_clock trap
+    ldp x9, x10, [x2]
+    second_to x11
+    cmp x10, x11
+    b.hs trap
+    tst x9, #-(1 << 33)
+    b.ne trap
+    madd x9, x9, x11, x10
+    base_to_x10
+    sub x9, x9, x10
+    ldr x10, [x16, #LOCAL]
+    cmp x9, x10
+    b.gt trap
+    b give_way
+
+// read(w0: descriptor, ..): of a file, and of a pipe, a socket or a counter that holds something or
+// does not wait. To read a file is not to find that something has happened.
+read:
+    ldrb w9, [x16, #TRAPS_READS]
+    cbnz w9, trap
+    take_time
+    mov w11, w0
+    mov w9, #POLLIN
+    stp w11, w9, [sp, #POLLFD]
+    add x0, sp, #POLLFD
+    mov x1, #1
+    add x2, sp, #NO_TIME
+    mov x3, #0
+    mov x8, #PPOLL
+    bl free_call
+    cbz x0, 3f
+    mov w0, w11
+    add x1, sp, #STAT
+    mov x8, #FSTAT
+    bl free_call
+    cbnz x0, trap
+    ldr w11, [sp, #STAT + MODE]
+    ubfx w11, w11, #12, #4
+    when w11, CHARACTERS, trap
+    when w11, BLOCKS, trap
+    when w11, DIRECTORY, trap
+    ldp x0, x1, [sp, #X0_X1]
+    ldr x2, [sp, #X2_X3]
+    mov x8, #READ
+    bl free_call
+    cbz x0, in_vain
+    when w11, FILE, done
+    b found
+3:  mov w0, w11
+    mov x1, #F_GETFL
+    mov x8, #FCNTL
+    bl free_call
+    tbnz x0, #63, trap
+    tbz x0, #O_NONBLOCK_BIT, trap
+    mov x0, #-EAGAIN
+    b in_vain

@@ -1,0 +1,39 @@
+//! x86-64.
+
+mod cpuid;
+pub(crate) mod faults;
+pub(super) mod instructions;
+pub(crate) mod page;
+pub(super) mod registers;
+pub(crate) mod sites;
+
+pub(crate) const AUDIT_ARCH: u32 = 0xc000_003e;
+pub(crate) const CHILD_TID_ARG: usize = 3;
+pub(crate) const SYSCALL: [u8; 2] = [0x0f, 0x05];
+pub(crate) const CODE_ALIGNMENT: usize = 1;
+pub(crate) const IS_CODE_COHERENT: bool = true;
+
+pub(crate) mod legacy {
+    pub(crate) use libc::{
+        SYS_access, SYS_alarm, SYS_epoll_wait, SYS_getpgrp, SYS_link, SYS_lstat, SYS_open,
+        SYS_pause, SYS_poll, SYS_readlink, SYS_rename, SYS_select, SYS_signalfd, SYS_stat,
+        SYS_time, SYS_unlink,
+    };
+}
+
+/// One entry of `/proc/cpuinfo`: what every processor of this family has.
+pub(crate) fn cpuinfo(cpu: u32, cpus: u32, mhz: u64) -> String {
+    format!(
+        "processor\t: {cpu}\nvendor_id\t: GenuineIntel\ncpu family\t: 6\nmodel\t\t: 85\n\
+         model name\t: Virtual processor\nstepping\t: 0\nmicrocode\t: 0x1\n\
+         cpu MHz\t\t: {mhz}.000\ncache size\t: 1024 KB\nphysical id\t: 0\nsiblings\t: {cpus}\n\
+         core id\t\t: {cpu}\ncpu cores\t: {cpus}\napicid\t\t: {cpu}\ninitial apicid\t: {cpu}\n\
+         fpu\t\t: yes\nfpu_exception\t: yes\ncpuid level\t: 13\nwp\t\t: yes\n\
+         flags\t\t: fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 \
+         clflush mmx fxsr sse sse2 ht syscall nx rdtscp lm constant_tsc rep_good nopl cpuid pni \
+         pclmulqdq ssse3 cx16 sse4_1 sse4_2 popcnt hypervisor lahf_lm\nbugs\t\t:\n\
+         bogomips\t: {}.00\nclflush size\t: 64\ncache_alignment\t: 64\n\
+         address sizes\t: 46 bits physical, 48 bits virtual\npower management:\n\n",
+        2 * mhz
+    )
+}

@@ -1,0 +1,30 @@
+//! Place and code of the clock page: see `image/page.rs`.
+
+/// Where it is mapped: below everything else.
+pub(crate) const ADDRESS: u64 = 0x20000;
+
+pub(crate) const CODE: &[u8] = include_bytes!("page.bin");
+
+/// The calls that the code makes without a stop.
+pub(crate) const FREE_CALLS: &[i64] = &[
+    libc::SYS_read,
+    libc::SYS_poll,
+    libc::SYS_epoll_wait,
+    libc::SYS_epoll_pwait,
+    libc::SYS_pselect6,
+    libc::SYS_fstat,
+];
+
+/// How the names of the vDSO's functions begin.
+pub(crate) const VDSO_PREFIX: &[u8] = b"__vdso_";
+
+pub(crate) const REDIRECT_BYTES: usize = 8;
+
+/// What is written over a function of the vDSO: `mov eax, entry; jmp rax`.
+pub(crate) fn redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
+    let [a, b, c, d, ..] = entry.to_le_bytes();
+    [0xb8, a, b, c, d, 0xff, 0xe0, 0x90]
+}
+
+#[cfg(test)]
+mod tests;
