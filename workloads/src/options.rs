@@ -57,6 +57,9 @@ pub struct RunOptions {
     pub loss: f64,
     /// The probability that a message between nodes arrives twice.
     pub duplicate: f64,
+    /// Whether nodes may use the services (lin-kv, seq-kv, lww-kv, lin-tso). If false, a message to
+    /// a service fails the check `protocol`.
+    pub services: bool,
     /// The probability that a request to a service fails: it is refused or lost, or its outcome is
     /// unknown.
     pub service_failure: f64,
@@ -105,6 +108,7 @@ impl Default for RunOptions {
             consistency_models: None,
             loss: 0.0,
             duplicate: 0.0,
+            services: true,
             service_failure: 0.0,
             timeout: 5000,
             init_timeout: 10_000,

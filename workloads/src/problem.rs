@@ -79,6 +79,9 @@ problems! {
     UnknownDestination = "unknown-destination", Protocol,
         "A message is addressed to nobody in this run.",
         "Answer to the src of the request; send to peers by the ids in node_ids of init.";
+    ForbiddenService = "forbidden-service", Protocol,
+        "A message is addressed to a service, but the task allows no services.",
+        "Keep the state in the nodes, and send messages only to clients and to the node_ids of init.";
     MissingInReplyTo = "missing-in-reply-to", Protocol,
         "A message to a client has no in_reply_to.",
         "Copy the request's msg_id into the answer's in_reply_to.";

@@ -202,6 +202,7 @@ impl RunFlags {
                 .or(default.consistency_models),
             loss: self.loss.unwrap_or(default.loss),
             duplicate: self.duplicate.unwrap_or(default.duplicate),
+            services: default.services,
             service_failure: self.service_failure.unwrap_or(default.service_failure),
             timeout: self.timeout.unwrap_or(default.timeout),
             init_timeout: self.init_timeout.unwrap_or(default.init_timeout),

@@ -84,6 +84,9 @@ impl Core<'_> {
                 let dest = self.services.address(service);
                 let message = self.recorder.message(&src, &dest, body, true);
                 self.record_send(from, &message);
+                if !self.plan.options.services {
+                    self.forbidden_service(from, &message);
+                }
                 self.transmit(from, self.router.place_of(service), &message);
             }
             Address::Client(slot) => {

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use nodes::{Failure, ServiceReply, Services};
 use protocol::Service;
 use workloads::event::{MessageStep, STALE};
+use workloads::problem::Problem;
 use workloads::random::Stream;
 
 use super::Core;
 use super::lines::{Address, quote};
 use super::phases::Phase;
-use super::recorder::Message;
+use super::recorder::{Details, Message};
 use crate::plan::Plan;
 
 /// The services of a run.
@@ -84,6 +85,20 @@ impl Hosted {
 }
 
 impl Core<'_> {
+    /// Reports a request to a service in a run that allows none. The service still responds, so
+    /// that this is the only failure.
+    pub(super) fn forbidden_service(&mut self, writer: usize, request: &Message) {
+        let what = format!(
+            "Forbidden service: {} sent a request to {}, but this task allows no services.",
+            self.nodes[writer].id, request.dest
+        );
+        let details = Details {
+            message: Some(request.id),
+            ..Details::default()
+        };
+        self.problem(writer, Problem::ForbiddenService, what, details);
+    }
+
     /// A request that the node `writer` wrote arrives at a service, which replies at once.
     pub(super) fn serve(&mut self, service: Service, writer: usize, request: &Message) {
         let mishap = self.services.mishap(self.plan.options.service_failure);
