@@ -30,6 +30,8 @@ pub struct Workload {
     pub checks: Vec<CheckDef>,
     /// The bugs that its reference program can have.
     pub bugs: Vec<Bug>,
+    /// The promises that a program must keep, in the order of the file.
+    pub requirements: Vec<Requirement>,
     pub(crate) operations: &'static Operations,
     /// Clients that remember a protocol of their own; `operations` are only examples then.
     pub(crate) clients: Option<NewGenerator>,
@@ -107,6 +109,20 @@ impl Workload {
             .find(|name| !known().any(|check| check == *name));
         stranger.map_or(Ok(()), |name| Err(unknown("check", name, known())))
     }
+}
+
+/// A promise that a program must keep.
+#[derive(Debug, Clone)]
+pub struct Requirement {
+    /// The `NAME` of its `[requirement.NAME]` table.
+    pub name: &'static str,
+    /// The promise, as a sentence for students.
+    pub text: &'static str,
+    /// The name of the check that enforces it.
+    pub check: &'static str,
+    /// A bug that breaks this requirement and no other. An inherited requirement keeps the bug of
+    /// the extended workload.
+    pub bug: Option<Bug>,
 }
 
 /// One check of a workload.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use results::Exit;
-use workloads::{Workload, load_workload, workload_by_name};
+use workloads::{Requirement, Workload, load_workload, workload_by_name};
 
 use super::Failure;
 use super::output::Output;
@@ -35,12 +35,30 @@ pub(super) fn messages(workload: &Workload, output: &Output) -> String {
     text
 }
 
+/// Lists the requirements, each with the name of its check. Empty if the workload has none.
+fn requirements(workload: &Workload, output: &Output) -> String {
+    if workload.requirements.is_empty() {
+        return String::new();
+    }
+    let mut text = "Requirements, which hold under every fault that a run injects:\n\n".to_owned();
+    for Requirement {
+        text: promise,
+        check,
+        ..
+    } in &workload.requirements
+    {
+        text += &output.paragraph(&format!("- {promise} (check: {check})"));
+    }
+    text + "\n"
+}
+
 /// The whole task: what it is, its messages, and what is judged.
 pub(super) fn task(workload: &Workload, output: &Output) -> String {
     let mut text = format!("{}\n\n", workload.title);
     if !workload.doc.is_empty() {
         text += &format!("{}\n", output.paragraph(workload.doc));
     }
+    text += &requirements(workload, output);
     text += &messages(workload, output);
     if workload.rpcs().iter().any(|rpc| rpc.replies.len() > 1) {
         text += "Where an answer fits several of these, the one that demands most counts.\n\n";

@@ -40,6 +40,7 @@ pub(crate) fn page(info: &Workload) -> String {
         lower_first(info.title),
         paragraph(info.doc)
     )];
+    sections.extend(requirements(info));
     sections.push(format!("## Requests\n\n{}", requests(info)));
     let checks = info.checks.iter().map(|c| {
         let messages = c
@@ -58,6 +59,25 @@ pub(crate) fn page(info: &Workload) -> String {
     sections.extend(suites_of(info.name).map(|(name, suite)| graded(name, &suite)));
     sections.push(format!("## Try it\n\n{}", try_it(info)));
     sections.join("\n")
+}
+
+/// Returns the table of requirements, if the workload has any.
+fn requirements(info: &Workload) -> Option<String> {
+    let row = |requirement: &workloads::Requirement| {
+        let bug = requirement.bug.as_ref().map(|bug| {
+            let command = code(&format!("{} --bug {}", bug.node, bug.name));
+            format!("{command}: {}", bug.doc)
+        });
+        let text = requirement.text.to_owned();
+        vec![text, code(requirement.check), bug.unwrap_or_default()]
+    };
+    let intro = paragraph(
+        "The requirements hold under every fault that a run injects. Each has a check, and a \
+         broken program that you can start with `splitbrain node`.",
+    );
+    let rows = info.requirements.iter().map(row);
+    let rows = table(&["requirement", "check", "broken program"], rows);
+    (!info.requirements.is_empty()).then(|| format!("## Requirements\n\n{intro}\n{rows}"))
 }
 
 fn lower_first(text: &str) -> String {

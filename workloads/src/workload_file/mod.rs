@@ -7,6 +7,7 @@
 //! ```
 
 mod checks;
+mod requirements;
 #[cfg(test)]
 mod tests;
 mod written;
@@ -83,6 +84,7 @@ pub(crate) fn read(name: &str, text: &str, find: Find<'_>) -> Result<Workload, F
                 ..bug.clone()
             });
         }
+        requirements::add(file, &written, &mut workload);
         if workload.is_http() {
             check_http(file, &workload);
         }
@@ -153,6 +155,7 @@ fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload 
         },
         checks: checks::of_operations(file, written, &operations),
         bugs: Vec::new(),
+        requirements: Vec::new(),
         operations: Box::leak(Box::new(operations)),
         clients: clients.or(transactions),
     }

@@ -226,3 +226,35 @@ fn permits_are_no_capacity() {
     let file = "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\npermits = 3";
     assert_told(&[(file.to_owned(), "only a semaphore")]);
 }
+
+#[test]
+fn a_requirement_needs_an_existing_check_and_bug() {
+    let file = |check: &str, bug: &str| {
+        format!("{KV}[bug.stale]\n[requirement.r]\ntext = 't'\ncheck = '{check}'\nbug = '{bug}'\n")
+    };
+    for (check, bug, error_count) in [
+        ("kv", "stale", 0),
+        ("progress", "stale", 0),
+        ("vk", "stale", 1),
+        ("kv", "stal", 1),
+    ] {
+        assert_eq!(
+            errors(&file(check, bug)).len(),
+            error_count,
+            "{check} {bug}"
+        );
+    }
+}
+
+#[test]
+fn an_extension_inherits_requirements_and_replaces_them_by_name() {
+    let base = &workload_by_name("echo").expect("built in").requirements;
+    let text = format!(
+        "[workload]\nextends = 'echo'\n[requirement.{}]\ntext = 'Mine.'\ncheck = 'echo'\n",
+        base[0].name
+    );
+    let own = &load_workload("my.toml", &text).expect("valid").requirements;
+    let texts: Vec<_> = own.iter().map(|requirement| requirement.text).collect();
+    let inherited = base[1..].iter().map(|requirement| requirement.text);
+    assert_eq!(texts, inherited.chain(["Mine."]).collect::<Vec<_>>());
+}

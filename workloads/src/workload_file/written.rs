@@ -37,6 +37,9 @@ pub(super) struct WorkloadFile {
     /// The bugs that the reference program has with `--bug NAME`, for `splitbrain check-suite`.
     #[serde(default)]
     pub(super) bug: BTreeMap<String, Bug>,
+    /// The promises that a program must keep, each with the check that enforces it.
+    #[serde(default)]
+    pub(super) requirement: BTreeMap<String, WrittenRequirement>,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
@@ -73,4 +76,14 @@ pub(super) struct WrittenCheck {
     pub(super) model: Option<String>,
     /// A monitor that is part of Splitbrain.
     pub(super) monitor: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct WrittenRequirement {
+    /// The promise, as a sentence for students.
+    pub(super) text: String,
+    /// The check that enforces it: one of this workload, or one that every run has.
+    pub(super) check: String,
+    /// A `[bug.NAME]` that breaks this requirement and no other.
+    pub(super) bug: Option<String>,
 }

@@ -1,0 +1,133 @@
+//! Completeness of the built-in workloads: every promise has a check, every check has a promise,
+//! and a suite item catches a program that breaks the promise.
+
+use std::collections::BTreeSet;
+
+use checker::Verdict;
+use harness::run::simulate;
+use workloads::random::Seed;
+use workloads::suite::{BUILT_IN, ItemKind, Suite};
+use workloads::{Bug, Requirement, RunOptions, Workload, built_in_workloads};
+
+/// Number of seeds with which a suite item may try to catch a bug.
+const SEEDS: u64 = 5;
+
+/// Words that state a promise. Promises belong in requirements, where they get a check.
+const PROMISE_WORDS: [&str; 4] = ["must", "never", "always", "shall"];
+
+/// Requirements whose bug cannot fail their check without failing another check of the workload.
+const OVERLAPPING: &[(&str, &str)] = &[];
+
+fn workloads() -> impl Iterator<Item = &'static Workload> {
+    built_in_workloads().filter(|workload| !workload.requirements.is_empty())
+}
+
+/// Returns the requirements that the workload's own file states, with their bugs.
+fn own_requirements(workload: &Workload) -> impl Iterator<Item = (&Requirement, &Bug)> {
+    workload.requirements.iter().filter_map(|requirement| {
+        let bug = requirement.bug.as_ref();
+        let bug = bug.unwrap_or_else(|| panic!("{}/{}: no bug", workload.name, requirement.name));
+        (bug.node == workload.name).then_some((requirement, bug))
+    })
+}
+
+fn runs(suite: Suite) -> Vec<RunOptions> {
+    let runs = suite.items.into_iter().filter_map(|item| match item.kind {
+        ItemKind::Run(run) => Some(run.options),
+        _ => None,
+    });
+    runs.collect()
+}
+
+/// Returns the runs of the built-in suites that grade only this workload, or of its default suite.
+fn graded_runs(workload: &Workload) -> Vec<RunOptions> {
+    let suites = BUILT_IN.iter().map(|b| runs(b.suite().expect("a suite")));
+    let own = suites.filter(|runs| runs.iter().all(|run| run.workload == workload.name));
+    let own: Vec<RunOptions> = own.flatten().collect();
+    if own.is_empty() {
+        runs(Suite::of(workload))
+    } else {
+        own
+    }
+}
+
+/// Returns whether a run has the check, the faults and the nodes that expose a bug.
+fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
+    run.has_check(check)
+        && run.node_count >= bug.node_count
+        && bug.nemesis.iter().all(|fault| run.nemesis.contains(fault))
+}
+
+/// Returns whether a simulated run of the bug fails the requirement's check and, unless the
+/// requirement is in [`OVERLAPPING`], no other check of the workload.
+fn exposes(run: &RunOptions, seed: u64, workload: &Workload, requirement: &Requirement) -> bool {
+    let bug = requirement.bug.as_ref().map(|bug| bug.name);
+    let report = simulate(workload.name, bug, Seed(seed), run.clone(), &mut |_| {});
+    let checks = report.expect("the run starts").checks;
+    let has_failed = |name: &str| {
+        let mut checks = checks.iter();
+        checks.any(|check| check.name == name && check.verdict == Verdict::Invalid)
+    };
+    let names = workload.checks.iter().map(|check| check.name);
+    let mut others = names.filter(|name| *name != requirement.check);
+    has_failed(requirement.check)
+        && (OVERLAPPING.contains(&(workload.name, requirement.name)) || !others.any(has_failed))
+}
+
+#[test]
+fn every_check_has_a_requirement() {
+    let mut unmapped = Vec::new();
+    for workload in workloads() {
+        let mapped: BTreeSet<_> = workload.requirements.iter().map(|r| r.check).collect();
+        let checks = workload.checks.iter().filter(|c| !mapped.contains(c.name));
+        unmapped.extend(checks.map(|check| (workload.name, check.name)));
+    }
+    assert_eq!(unmapped, []);
+}
+
+#[test]
+fn descriptions_leave_promises_to_the_requirements() {
+    let mut promises = Vec::new();
+    for workload in workloads() {
+        let doc = workload.doc.to_lowercase();
+        let words = doc.split(|c: char| !c.is_alphabetic());
+        let found = words.filter(|word| PROMISE_WORDS.contains(word));
+        promises.extend(found.map(|word| format!("{}: {word}", workload.name)));
+    }
+    assert_eq!(promises, [""; 0]);
+}
+
+#[test]
+fn every_requirement_has_a_bug_of_its_own() {
+    for workload in workloads() {
+        let mut used = BTreeSet::new();
+        for (_, bug) in own_requirements(workload) {
+            assert!(used.insert(bug.name), "{}: {}", workload.name, bug.name);
+        }
+    }
+}
+
+/// Bugs of the Rust reference nodes run here. Those of the Python programs run in the `exercises`
+/// tests, which verify their `fails` key.
+#[test]
+fn a_suite_item_catches_the_bug_of_every_requirement() {
+    let mut escaped = Vec::new();
+    for workload in workloads() {
+        let runs = graded_runs(workload);
+        let is_simulated = nodes::NODES.iter().any(|node| node.name == workload.name);
+        for (requirement, bug) in own_requirements(workload) {
+            let check = requirement.check;
+            let fitting = || runs.iter().filter(|run| can_expose(run, check, bug));
+            let is_caught = if is_simulated {
+                (0..SEEDS)
+                    .any(|seed| fitting().any(|run| exposes(run, seed, workload, requirement)))
+            } else {
+                fitting().next().is_some() && bug.fails.as_deref() == Some(check)
+            };
+            if !is_caught {
+                escaped.push((workload.name, requirement.name, bug.name));
+            }
+        }
+    }
+    assert_eq!(escaped, []);
+}
