@@ -21,6 +21,8 @@ pub(crate) enum Flaw {
     KeepsMsgId,
     InventsElement,
     FirstIsDeaf,
+    AppendsRepeatedAdds,
+    ShowsOnlyLastAdd,
     // g-counter
     OneTotalForAll,
     LastTotalWins,
@@ -28,6 +30,8 @@ pub(crate) enum Flaw {
     OvershootsBriefly,
     CountsRefused,
     StopsReading,
+    HidesLastAdd,
+    HidesPeerUpdates,
     // pn-counter
     NetTotals,
     // lin-kv
@@ -77,6 +81,8 @@ pub(crate) enum Flaw {
     FoldsCase,
     TrimsValues,
     DigitsAreNumbers,
+    CountsWrites,
+    FirstWriteWins,
     /// Also anti-entropy.
     CountsOffered,
     // vector-kv
@@ -88,12 +94,16 @@ pub(crate) enum Flaw {
     ResolveKeeps,
     TicksClocks,
     RepeatsSiblings,
+    ResolveReplacesAll,
     // anti-entropy
     DigestOfOrder,
     DigestOfCount,
     AlwaysMatches,
     CountsReceived,
     OneWaySync,
+    DigestOfSum,
+    SendsOnMatch,
+    IgnoresPeerState,
 }
 
 /// The bug that a node was built with, if any.

@@ -234,13 +234,12 @@ impl MvRegister {
                 if configuration.done.contains_key(other) {
                     continue;
                 }
-                for next in self.apply(&configuration, *other, open) {
-                    if seen.len() > MAX_CONFIGURATIONS {
-                        return None;
-                    }
-                    if seen.insert(next.clone()) {
-                        todo.push(next);
-                    }
+                if seen.len() > MAX_CONFIGURATIONS {
+                    return None;
+                }
+                let next = self.apply(&configuration, *other, open);
+                if seen.insert(next.clone()) {
+                    todo.push(next);
                 }
             }
         }
@@ -248,7 +247,7 @@ impl MvRegister {
     }
 
     /// What follows when an operation is done next.
-    fn apply(&self, before: &Configuration, op: u64, open: &Open) -> Vec<Configuration> {
+    fn apply(&self, before: &Configuration, op: u64, open: &Open) -> Configuration {
         let after = |stored: BTreeSet<u64>, outcome: Outcome| {
             let mut done = before.done.clone();
             if !open.abandoned {
@@ -258,7 +257,7 @@ impl MvRegister {
         };
         let stored = before.stored.clone();
         match &open.action {
-            Action::Get => vec![after(stored.clone(), Outcome::Siblings(stored))],
+            Action::Get => after(stored.clone(), Outcome::Siblings(stored)),
             Action::Put(clock) => {
                 let stored = self.admitted(&before.stored, op, clock);
                 let outcome = match stored.as_ref().map(BTreeSet::len) {
@@ -266,22 +265,11 @@ impl MvRegister {
                     Some(1) => Outcome::Written,
                     Some(n) => Outcome::Conflict(n as u64),
                 };
-                vec![after(
-                    stored.unwrap_or_else(|| before.stored.clone()),
-                    outcome,
-                )]
+                after(stored.unwrap_or_else(|| before.stored.clone()), outcome)
             }
-            // Siblings that are not dominated may stay or go.
             Action::Resolve(clock) => {
                 let kept = self.admitted(&before.stored, op, clock);
-                let is_old = kept.is_none() && open.abandoned;
-                let kept = after(kept.unwrap_or(stored), Outcome::Resolved);
-                let alone = after(BTreeSet::from([op]), Outcome::Resolved);
-                if is_old {
-                    vec![kept]
-                } else {
-                    vec![kept, alone]
-                }
+                after(kept.unwrap_or(stored), Outcome::Resolved)
             }
         }
     }

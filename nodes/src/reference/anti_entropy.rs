@@ -62,6 +62,10 @@ impl AntiEntropy {
         let hash = match self.flaws.0 {
             Some(Flaw::DigestOfOrder) => hash(&self.arrivals),
             Some(Flaw::DigestOfCount) => self.set.len() as u64,
+            Some(Flaw::DigestOfSum) => {
+                let numbers = self.set.iter().filter_map(|e| e.value().as_u64());
+                numbers.fold((self.set.len() as u64) << 48, u64::wrapping_add)
+            }
             _ => hash(&self.set),
         };
         format!("{hash:016x}")
@@ -86,6 +90,9 @@ impl AntiEntropy {
     fn sync(&mut self, ctx: &mut Context, sync: Sync) -> Value {
         let remote = sync.remote_messages.unwrap_or_default();
         let same = sync.remote_digest.as_str() == Some(&self.digest());
+        if same && self.flaws.has(Flaw::SendsOnMatch) {
+            return json!({"match": true, "transferred": 0, "local_messages": self.set});
+        }
         if same || self.flaws.has(Flaw::AlwaysMatches) {
             return json!({"match": true, "transferred": 0});
         }
@@ -184,7 +191,7 @@ impl Node for AntiEntropy {
                     );
                 }
             }
-            "state" => {
+            "state" if !self.flaws.has(Flaw::IgnoresPeerState) => {
                 let State { messages, wanted } = message.body()?;
                 let lacking = self.exchange(ctx, messages);
                 if wanted && !lacking.is_empty() {

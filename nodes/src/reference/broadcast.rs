@@ -29,6 +29,8 @@ pub(super) struct Broadcast {
     topology: Topology,
     seen: BTreeSet<Element>,
     repeated: Vec<Element>,
+    /// The last element from a client and its arrival time, for a bug.
+    last_add: Option<(Element, u64)>,
     outbox: Outbox<Element>,
 }
 
@@ -48,6 +50,7 @@ impl Broadcast {
             topology: Topology::new(),
             seen: BTreeSet::new(),
             repeated: Vec::new(),
+            last_add: None,
             outbox: Outbox::new(flaws),
         }
     }
@@ -55,7 +58,9 @@ impl Broadcast {
     fn accept(&mut self, ctx: &mut Context, element: Element, from: &str) {
         self.outbox.settle(from, &element);
         if self.seen.contains(&element) {
-            if self.flaws.has(Flaw::ListNotSet) {
+            if self.flaws.has(Flaw::ListNotSet)
+                || self.flaws.has(Flaw::AppendsRepeatedAdds) && from.is_empty()
+            {
                 self.repeated.push(element);
             }
             return;
@@ -161,6 +166,9 @@ impl Node for Broadcast {
                     Some(id) if self.flaws.has(Flaw::KeepsMsgId) => json!(id).into(),
                     _ => element,
                 };
+                if self.flaws.has(Flaw::ShowsOnlyLastAdd) {
+                    self.last_add = Some((element.clone(), ctx.now_ns()));
+                }
                 self.accept(ctx, element, "");
                 ctx.reply(message, &format!("{}_ok", message.kind), ());
                 self.flush(ctx);
@@ -169,7 +177,10 @@ impl Node for Broadcast {
                 if self.flaws.has(Flaw::InventsElement) {
                     self.seen.insert(json!(-1).into());
                 }
-                let all: Vec<&Element> = self.seen.iter().chain(&self.repeated).collect();
+                let all: Vec<&Element> = match &self.last_add {
+                    Some((last, at_ns)) if ctx.now_ns() < at_ns + 50_000_000 => vec![last],
+                    _ => self.seen.iter().chain(&self.repeated).collect(),
+                };
                 let field = if self.is_set { "value" } else { "messages" };
                 ctx.reply(message, "read_ok", BTreeMap::from([(field, all)]));
             }

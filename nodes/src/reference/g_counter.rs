@@ -20,6 +20,7 @@ pub(super) struct Counter {
     /// Number of requests, and when the last add came, for bugs.
     requests: u64,
     added_ns: Option<u64>,
+    last_delta: i64,
 }
 
 /// The format of gossip and storage.
@@ -58,6 +59,7 @@ impl Counter {
             outbox: Outbox::new(flaws),
             requests: 0,
             added_ns: None,
+            last_delta: 0,
         }
     }
 
@@ -133,6 +135,7 @@ impl Node for Counter {
                 }
                 self.add(ctx, delta);
                 self.added_ns = Some(ctx.now_ns());
+                self.last_delta = delta;
                 match self.flaws.has(Flaw::CountsRefused) && self.requests.is_multiple_of(5) {
                     true => ctx.reply_error(message, &Failure::unavailable("busy")),
                     false => ctx.reply(message, "add_ok", ()),
@@ -149,8 +152,17 @@ impl Node for Counter {
                 });
                 let mut value = signed.fold(0, i128::saturating_add);
                 let is_recent = |at_ns| ctx.now_ns() < at_ns + 50_000_000;
-                if self.flaws.has(Flaw::OvershootsBriefly) && self.added_ns.is_some_and(is_recent) {
-                    value = value.saturating_mul(2);
+                match self
+                    .flaws
+                    .0
+                    .filter(|_| self.added_ns.is_some_and(is_recent))
+                {
+                    Some(Flaw::OvershootsBriefly) => value = value.saturating_mul(2),
+                    Some(Flaw::HidesLastAdd) => value -= i128::from(self.last_delta),
+                    Some(Flaw::HidesPeerUpdates) => {
+                        value = self.totals.get(ctx.node_id()).copied().unwrap_or_default();
+                    }
+                    _ => {}
                 }
                 ctx.reply(message, "read_ok", Sum { value });
             }

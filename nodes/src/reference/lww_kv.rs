@@ -94,7 +94,16 @@ impl LwwKv {
             true => None,
             false => self.entries.get(key).map(|entry| &entry.ts),
         };
-        let ts = timestamp::after(known, ctx.wall_ns())
+        let wall_ns = match self.flaws.0 {
+            Some(Flaw::FirstWriteWins) if known.is_some() => {
+                return Ok(timestamp::at(
+                    u64::from(u32::MAX).saturating_sub(ctx.now_ns()),
+                ));
+            }
+            Some(Flaw::CountsWrites) => 0,
+            _ => ctx.wall_ns(),
+        };
+        let ts = timestamp::after(known, wall_ns)
             .ok_or_else(|| Failure::abort("No timestamp is greater than the one of this key"))?;
         let entry = Entry {
             value,

@@ -142,9 +142,10 @@ impl Node for VectorKv {
             "kv_resolve" => {
                 // Like a put. A dominated clock replaces nothing: a later write has resolved the
                 // conflict already.
-                let flaws = match self.flaws.has(Flaw::ResolveKeeps) {
-                    true => Flaws(Some(Flaw::KeepsDominated)),
-                    false => self.flaws,
+                let flaws = match self.flaws.0 {
+                    Some(Flaw::ResolveKeeps) => Flaws(Some(Flaw::KeepsDominated)),
+                    Some(Flaw::ResolveReplacesAll) => Flaws(Some(Flaw::LastWriteWins)),
+                    _ => self.flaws,
                 };
                 self.admit(ctx, message.body()?, flaws);
                 ctx.reply(message, "kv_resolve_ok", json!({"status": "resolved"}));

@@ -196,6 +196,15 @@ c1 -> n0  write x \"a\"    n0 -> c1  write_ok ts 10
 c1 -> n0  kv_read x      n0 -> c1  error 20   <- x was written",
     },
     AnomalyDef {
+        name: "lost-overwrite",
+        meaning: "A write lost against an earlier write of the same key, although no clock was \
+                  skewed. The usual cause is a timestamp that is not the current time, such as a \
+                  constant or a counter of each node.",
+        example: "\
+c1 -> n0  write x \"a\"    n0 -> c1  write_ok ts 20
+c1 -> n0  write x \"b\"    n0 -> c1  write_ok ts 10   <- \"a\" wins, but \"b\" is later",
+    },
+    AnomalyDef {
         name: "missing-key",
         meaning: "A key that nobody wrote is not answered with error 20 (key does not exist). The \
                   usual cause is a look-up that gives null or 0 for what is not there.",

@@ -1,6 +1,6 @@
 //! What clients of `anti-entropy` do: broadcast, ask for digests, and play the other side of syncs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protocol::{Reply, Request, number};
 use serde_json::{Map, Value, json};
@@ -17,6 +17,13 @@ const NO_DIGEST: u64 = 9_007_199_254_000_000;
 const EARLY_TURNS: u64 = 6;
 /// Maximum number of digests that are remembered for each node.
 const REMEMBERED: usize = 8;
+/// Pairs of sets that weak digests confuse. Added to equal sets, the two sides give the same count,
+/// minimum and concatenation (first pair), or the same count, extremes, sum and xor (second pair).
+/// Order-dependent checksums such as Adler-32 and polynomial hashes distinguish them.
+const COLLISIONS: [[[u64; 2]; 2]; 2] = [
+    [[999_990, 99_999_990], [9_999_909, 9_999_990]],
+    [[134_196, 135_460], [133_172, 136_484]],
+];
 
 /// See the module.
 pub(super) struct Clients {
@@ -34,6 +41,8 @@ pub(super) struct Clients {
     /// Whether nodes talked when the current final pass began.
     nodes_talk: bool,
     in_final: bool,
+    /// Whether the probes for weak digests were sent. They follow the first pass with equal sets.
+    has_probed: bool,
     /// By node: what the current final pass has shown last.
     shown: BTreeMap<usize, Shown>,
 }
@@ -70,6 +79,7 @@ impl Clients {
             rounds: Rounds::default(),
             nodes_talk: false,
             in_final: false,
+            has_probed: false,
             shown: BTreeMap::new(),
         }
     }
@@ -121,7 +131,7 @@ impl Clients {
     /// What clients do in a phase of a final pass. The first client of each node asks for
     /// everything; if nodes do not talk, it gives the node what the others have. Then all ask for
     /// digests, compare them, and ask for everything once more.
-    fn next_phase(&self, phase: u32) -> Option<ClientQueues<FinalOp>> {
+    fn next_phase(&mut self, phase: u32) -> Option<ClientQueues<FinalOp>> {
         let everyone = |op: FinalOp| (0..self.readers()).map(|_| [op.clone()].into()).collect();
         match phase {
             0 => Some(everyone(FinalOp::List)),
@@ -138,8 +148,19 @@ impl Clients {
                 Some((0..self.readers()).map(compare).collect())
             }
             4 => Some(everyone(FinalOp::List)),
+            5 if !self.has_probed && self.have_equal_sets() => {
+                self.has_probed = true;
+                Some((0..self.readers()).map(probes).collect())
+            }
             _ => None,
         }
+    }
+
+    /// Returns whether there are several nodes, and all listed the same elements in this pass.
+    fn have_equal_sets(&self) -> bool {
+        let list = |node| self.shown.get(&node).and_then(|shown| shown.list.as_ref());
+        let is_equal = |node| list(node).is_some() && list(node) == list(0);
+        self.readers() > 1 && (1..self.readers()).all(is_equal)
     }
 
     /// What others have shown and this node has not.
@@ -253,6 +274,17 @@ impl Generator for Clients {
             _ => self.take_sync(node, op, reply),
         }
     }
+}
+
+/// Returns the requests that give a node one side of each pair in [`COLLISIONS`], ask for its digest,
+/// and make the sets equal again. Nodes get them in lockstep, faster than they can gossip.
+fn probes(node: usize) -> VecDeque<FinalOp> {
+    let probe = |pair: &[[u64; 2]; 2]| {
+        let [own, other] = [node % 2, 1 - node % 2].map(|side| FinalOp::Give(pair[side].into()));
+        [own, FinalOp::Digest, other]
+    };
+    let ops = COLLISIONS.iter().flat_map(probe);
+    ops.chain([FinalOp::Digest, FinalOp::List]).collect()
 }
 
 fn numbers(list: &Value) -> impl Iterator<Item = u64> {

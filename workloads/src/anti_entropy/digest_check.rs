@@ -56,15 +56,20 @@ impl DigestCheck {
             false => format!("{} and {}", other.node, told.node),
         };
         let what = if other.digest == told.digest {
+            let only = |one: &Bounds, two: &Bounds| {
+                self.knowledge
+                    .names
+                    .words(&one.certain.minus(&two.possible))
+            };
             format!(
-                "{both} told the same digest {} for different sets: line {} for one with {}, \
-                 line {} for one with {}. The digest must depend on every element, not only \
-                 on how many there are or on their sum.",
+                "Digest collision: {both} returned the digest {} for different sets. Only the set \
+                 of line {} has {}, and only the set of line {} has {}. Hash the sorted elements \
+                 with separators, and do not rely on their sum, xor or count.",
                 told.digest,
                 other.op + 1,
-                words(&other.bounds),
+                only(&other.bounds, &told.bounds),
                 told.op + 1,
-                words(&told.bounds),
+                only(&told.bounds, &other.bounds),
             )
         } else {
             format!(

@@ -81,6 +81,14 @@ impl SyncCheck {
             );
             return Some(with(Anomaly::new("wrong-match", what).with_op(op), told.op));
         }
+        if let Some(list) = self.list(op).filter(|list| list.length > 0) {
+            let summary = format!(
+                "{node} responded with match true and {} local_messages, expected none. Send the \
+                 set only when the digests differ.",
+                list.length
+            );
+            return Some(Anomaly::new("wrong-transferred", summary).with_op(op));
+        }
         let transferred = transferred(op).unwrap_or(0);
         (transferred != 0).then(|| {
             let what = format!(

@@ -107,7 +107,12 @@ impl Clients {
         let unique = (turn + lag) * LAG + lag;
         let ts = FIRST_TS + unique * self.clients as u64 + slot as u64;
         let key = pick(&self.keys.merged, random).to_owned();
-        let entry = Entry::new(&self.values.text(slot, &key), ts);
+        // A merge must also take a newer timestamp when the value is the same.
+        let value = match random.chance(1, 3) {
+            true => "repeated".to_owned(),
+            false => self.values.text(slot, &key),
+        };
+        let entry = Entry::new(&value, ts);
         merge(Map::from_iter([(key, entry.fields.into())]))
     }
 

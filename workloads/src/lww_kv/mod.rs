@@ -5,6 +5,7 @@ mod convergence;
 mod entry;
 mod keys;
 mod ledger;
+mod overwrites;
 mod pool;
 mod register;
 mod ties;
@@ -12,11 +13,13 @@ mod updated;
 
 use crate::generator::NewGenerator;
 use crate::monitor::NewMonitor;
+use crate::options::Fault;
 
 /// Its monitors, by their names in workload files.
 pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[
-    ("lww-kv/register", |_| {
-        Box::<register::RegisterCheck>::default()
+    ("lww-kv/register", |setup| {
+        let has_skew = setup.options.nemesis.contains(&Fault::Skew);
+        Box::new(register::RegisterCheck::new(has_skew))
     }),
     ("lww-kv/updated", |setup| {
         let judges_ties = setup.options.has_check(ties::NAME);

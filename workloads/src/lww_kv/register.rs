@@ -1,4 +1,5 @@
-//! The check `register`: every read can be explained, and no key moves backwards on a node.
+//! The check `register`: every read can be explained, no key moves backwards on a node, and later
+//! writes win.
 
 use checker::run::lww_register::Misread;
 use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
@@ -6,6 +7,8 @@ use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
 use super::ledger::{Floor, Ledger, answered, key_of};
+use super::overwrites::Overwrites;
+use crate::Event;
 use crate::monitor::Monitor;
 
 /// Codes that say nothing about the key: the node does not serve the request at all.
@@ -16,6 +19,8 @@ const KEY_DOES_NOT_EXIST: i64 = 20;
 #[derive(Debug, Default)]
 pub(super) struct RegisterCheck {
     ledger: Ledger,
+    /// `None` if clocks are skewed: a later write may then lose.
+    overwrites: Option<Overwrites>,
     findings: Findings,
     reads: u64,
 }
@@ -23,6 +28,17 @@ pub(super) struct RegisterCheck {
 impl Monitor for RegisterCheck {
     fn name(&self) -> &'static str {
         "register"
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Invoke(op) => self.on_invoke(op),
+            Event::Complete(op) => self.on_complete(op),
+            _ => {}
+        }
+        let overwrites = self.overwrites.as_mut();
+        self.findings
+            .extend(overwrites.and_then(|rule| rule.on_event(event)));
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
@@ -66,6 +82,13 @@ impl Monitor for RegisterCheck {
 }
 
 impl RegisterCheck {
+    pub(super) fn new(has_skew: bool) -> Self {
+        Self {
+            overwrites: (!has_skew).then(Overwrites::default),
+            ..Self::default()
+        }
+    }
+
     fn judge_answer(&mut self, op: &Operation, floor: Option<&Floor>) -> Option<Anomaly> {
         let key = key_of(&op.invocation);
         let answer = answered(op);

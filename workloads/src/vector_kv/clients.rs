@@ -86,20 +86,25 @@ impl Clients {
         let state = self.known.entry(key.to_owned()).or_default();
         let clock = clocks.draw(state, random);
         state.attempt(&clock);
-        write(
-            "kv_put",
-            "kv_put_ok",
-            key,
-            &self.values.text(slot, key),
-            &clock,
-        )
+        // Siblings are distinguished by their clocks, and may have equal values.
+        let value = match random.chance(1, 4) {
+            true => "repeated".to_owned(),
+            false => self.values.text(slot, key),
+        };
+        write("kv_put", "kv_put_ok", key, &value, &clock)
     }
 
     fn resolve(&mut self, key: &str, slot: usize, random: Option<&mut Stream>) -> Op {
         let clocks = self.clocks(slot);
         let state = self.known.entry(key.to_owned()).or_default();
+        let is_final = random.is_none();
         let random = random.unwrap_or(&mut self.final_draws);
-        let clock = clocks.above_all(state, random);
+        // As if a concurrent put had arrived between the client's get and its resolve.
+        let is_partial = !is_final && random.chance(1, 2);
+        let partial = is_partial
+            .then(|| clocks.above_one(state, random))
+            .flatten();
+        let clock = partial.unwrap_or_else(|| clocks.above_all(state, random));
         state.attempt(&clock);
         let value = self.values.text(slot, key);
         write("kv_resolve", "kv_resolve_ok", key, &value, &clock)
@@ -235,12 +240,15 @@ impl Generator for Clients {
                 Ok(siblings.iter().map(Sibling::to_value).collect())
             }
             _ => {
-                if reply.get("status").and_then(Value::as_str) != Some("resolved") {
-                    return Err("the status \"resolved\"".to_owned());
-                }
+                let state = self.known.entry(key.to_owned()).or_default();
                 if let Some(sibling) = Sibling::of(&op.value) {
-                    let state = self.known.entry(key.to_owned()).or_default();
-                    state.stored = vec![sibling.clock];
+                    state.learn(&sibling.clock);
+                }
+                // The task does not name the status of a resolve that leaves siblings.
+                match reply.get("status").and_then(Value::as_str) {
+                    Some("resolved") => {}
+                    Some("conflict") if state.stored.len() > 1 => {}
+                    _ => return Err("the status \"resolved\"".to_owned()),
                 }
                 Ok(json!({"status": "resolved"}))
             }

@@ -71,6 +71,16 @@ impl Clocks {
         self.raise_own(key, rounded_up(clock), random)
     }
 
+    /// Returns a clock that dominates one sibling of a client's private key and is concurrent to
+    /// the others. That sibling has the greatest own entry, so each other one leads elsewhere.
+    pub(super) fn above_one(&self, key: &mut KeyState, random: &mut Stream) -> Option<Clock> {
+        let own = |clock: &Clock| clock.0.get(self.own()).copied();
+        let mut clock = key.stored.iter().max_by_key(|clock| own(clock))?.clone();
+        // Exceed every attempted write, so that the clock is not stale even after a timeout.
+        *clock.0.get_mut(self.own())? = own(key.top.as_ref()?)?;
+        Some(self.raise_own(key, clock, random))
+    }
+
     /// A clock that this one dominates; there is none if the client's own entry leaves no room.
     fn below(&self, key: &mut KeyState, base: &Clock, random: &mut Stream) -> Option<Clock> {
         let own = self.unused_below(key, base.0[self.own()])?;

@@ -86,7 +86,7 @@ pub(super) fn unresolved(op: &Operation, list: &[Sibling], resolve: u64) -> Anom
     with(Anomaly::new("unresolved", what).with_op(op), Some(resolve))
 }
 
-pub(super) fn phantom(op: &Operation, sibling: &Sibling, wrote: Option<&(u64, Clock)>) -> Anomaly {
+pub(super) fn phantom(op: &Operation, sibling: &Sibling, wrote: Option<(u64, &Clock)>) -> Anomaly {
     let why = wrote.map_or_else(
         || "but nobody put that value to that key".to_owned(),
         |(by, clock)| {
@@ -100,7 +100,7 @@ pub(super) fn phantom(op: &Operation, sibling: &Sibling, wrote: Option<&(u64, Cl
     let what = format!("{} {sibling}, {why}.", returned(op));
     with(
         Anomaly::new("phantom-sibling", what).with_op(op),
-        wrote.map(|(by, _)| *by),
+        wrote.map(|(by, _)| by),
     )
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::run::mv_register::{Action, Clock, MvRegister, Outcome, admit, is_possible};
 use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use serde_json::Value;
 
 use super::keys::is_shared;
 use super::reports;
@@ -30,8 +31,8 @@ pub(super) struct SiblingsCheck {
 #[derive(Debug, Default)]
 struct Key {
     register: MvRegister,
-    /// By value: the operation that wrote it, and its clock.
-    written: BTreeMap<String, (u64, Clock)>,
+    /// By clock, which is unique: the operation that wrote it, and its value.
+    written: BTreeMap<Clock, (u64, Value)>,
     /// Clocks that may be on their way between nodes.
     floating: Vec<(u64, Clock)>,
     /// At least every clock that was ever written.
@@ -138,14 +139,14 @@ impl SiblingsCheck {
 impl Key {
     /// The operation that wrote this sibling, with this clock.
     fn writer(&self, sibling: &Sibling) -> Option<u64> {
-        let (op, clock) = self.written.get(sibling.value.as_str()?)?;
-        (*clock == sibling.clock).then_some(*op)
+        let (op, value) = self.written.get(&sibling.clock)?;
+        (*value == sibling.value).then_some(*op)
     }
 
     fn begin(&mut self, op: &Invocation, sibling: &Sibling) {
-        let value = sibling.value.as_str().unwrap_or_default().to_owned();
         let clock = sibling.clock.clone();
-        self.written.insert(value, (op.index, clock.clone()));
+        self.written
+            .insert(clock.clone(), (op.index, sibling.value.clone()));
         if is_shared(&name(op)) {
             self.floating.push((op.index, clock.clone()));
         } else if op.f == "kv_put" {
@@ -158,10 +159,8 @@ impl Key {
             Some(top) => top.join(&clock),
             None => self.top = Some(clock),
         }
-        if op.f == "kv_put" {
-            for certain in self.certain.values_mut() {
-                certain.resolved = None;
-            }
+        for certain in self.certain.values_mut() {
+            certain.resolved = None;
         }
     }
 
@@ -169,8 +168,7 @@ impl Key {
     fn give_up(&mut self, op: &Operation, sibling: &Sibling) {
         let index = op.invocation.index;
         if op.is_fail() {
-            self.written
-                .remove(sibling.value.as_str().unwrap_or_default());
+            self.written.remove(&sibling.clock);
             self.floating.retain(|(other, _)| *other != index);
             self.register.withdraw(index);
         } else {
@@ -231,8 +229,10 @@ impl Key {
         }
         for (i, sibling) in list.iter().enumerate() {
             if self.writer(sibling).is_none() {
-                let value = sibling.value.as_str().unwrap_or_default();
-                return Some(reports::phantom(op, sibling, self.written.get(value)));
+                let mut writes = self.written.iter();
+                let wrote = writes.rfind(|(_, (_, value))| *value == sibling.value);
+                let wrote = wrote.map(|(clock, (writer, _))| (*writer, clock));
+                return Some(reports::phantom(op, sibling, wrote));
             }
             if list[..i].contains(sibling) {
                 return Some(reports::duplicate(op, sibling));

@@ -144,7 +144,7 @@ fn a_clock_is_raised_to_what_another_one_knows() {
 }
 
 #[test]
-fn whatever_is_resolved_may_replace_all() {
+fn a_resolve_replaces_only_what_it_dominates() {
     let after = |entries: &[u64], is_abandoned: bool| {
         let mut register = MvRegister::default();
         put(&mut register, 1, &[2, 0]);
@@ -163,9 +163,9 @@ fn whatever_is_resolved_may_replace_all() {
         })
     };
     assert_eq!(after(&[3, 0], false), [false, true, false]);
-    assert_eq!(after(&[1, 0], false), [true, true, false]);
-    assert_eq!(after(&[0, 1], false), [false, true, true]);
-    assert_eq!(after(&[0, 1], true), [true, true, true]);
+    assert_eq!(after(&[1, 0], false), [true, false, false]);
+    assert_eq!(after(&[0, 1], false), [false, false, true]);
+    assert_eq!(after(&[0, 1], true), [true, false, true]);
     assert_eq!(
         after(&[1, 0], true),
         [true, false, false],

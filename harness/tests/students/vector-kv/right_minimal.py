@@ -47,7 +47,7 @@ def main():
         elif body["type"] == "kv_get":
             reply(msg, {"type": "kv_get_ok", "values": store.get(body["key"], [])})
         elif body["type"] == "kv_resolve":
-            store[body["key"]] = [{"value": body["value"], "clock": body["clock"]}]
+            put(body)
             reply(msg, {"type": "kv_resolve_ok", "status": "resolved"})
 
 
