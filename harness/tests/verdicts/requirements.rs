@@ -16,7 +16,15 @@ const SEEDS: u64 = 5;
 const PROMISE_WORDS: [&str; 4] = ["must", "never", "always", "shall"];
 
 /// Requirements whose bug cannot fail their check without failing another check of the workload.
-const OVERLAPPING: &[(&str, &str)] = &[];
+const OVERLAPPING: &[(&str, &str)] = &[
+    // The wrong entry also shows in the final reads, or in the count of a merge.
+    ("lww-kv", "exact-keys"),
+    ("lww-kv", "merge-keeps-newer"),
+    ("lww-kv", "merge-keeps-timestamp"),
+    // A sync compares digests, and a digest counts the elements of earlier syncs.
+    ("anti-entropy", "equal-digests"),
+    ("anti-entropy", "union"),
+];
 
 fn workloads() -> impl Iterator<Item = &'static Workload> {
     built_in_workloads().filter(|workload| !workload.requirements.is_empty())
