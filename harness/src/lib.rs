@@ -9,6 +9,7 @@ pub mod drive;
 pub mod environment;
 pub mod grade;
 pub mod links;
+pub mod mutation;
 pub mod plan;
 pub mod replay;
 pub mod report;

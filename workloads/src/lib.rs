@@ -14,6 +14,7 @@
 //! - [`toml_file`]: files that people write, and what is wrong with them.
 //! - [`workload_file`]: workloads that are read from TOML.
 //! - [`transcript`]: lines in, lines expected out, and what differs.
+//! - [`variant`]: the catalogue for mutation testing of suites.
 //! - [`random`]: independent random streams, each with a label, from one seed.
 
 pub mod anomaly;
@@ -49,6 +50,7 @@ pub mod transcript;
 mod txn;
 mod unique_ids;
 mod values;
+pub mod variant;
 mod vector_kv;
 mod workload;
 pub mod workload_file;

@@ -12,6 +12,7 @@ use crate::operations::{Clients, Operations, Required, Rpc};
 use crate::options::{Fault, RunOptions, unknown};
 use crate::rules::Rule;
 use crate::toml_file::number;
+use crate::variant::VariantTables;
 
 /// A workload, as data: what its file says, and what follows from that.
 #[derive(Debug, Clone)]
@@ -32,6 +33,8 @@ pub struct Workload {
     pub bugs: Vec<Bug>,
     /// The promises that a program must keep, in the order of the file.
     pub requirements: Vec<Requirement>,
+    /// The exceptions and delays for `check-suite`. A file that extends it does not inherit them.
+    pub variants: VariantTables,
     pub(crate) operations: &'static Operations,
     /// Clients that remember a protocol of their own; `operations` are only examples then.
     pub(crate) clients: Option<NewGenerator>,
@@ -57,6 +60,12 @@ impl Workload {
     #[must_use]
     pub fn required(&self) -> Vec<Required> {
         self.operations.required()
+    }
+
+    /// Returns the types of the read-only requests, or of the updates, in the order of the file.
+    #[must_use]
+    pub fn request_types(&self, is_read_only: bool) -> Vec<&'static str> {
+        self.operations.request_types(is_read_only)
     }
 
     /// Whether its `init` has further fields.

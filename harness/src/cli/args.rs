@@ -51,8 +51,11 @@ pub(crate) enum Command {
     Campaign(campaign::CampaignArgs),
     /// Join the shards of a campaign.
     Merge(campaign::MergeArgs),
-    /// Try a suite on a right program and on broken ones, and say which items catch nothing.
+    /// Test a suite with broken and correct variants of a correct program.
     CheckSuite(check_suite::CheckSuiteArgs),
+    /// Run a program as one of the variants of `check-suite`.
+    #[command(hide = true)]
+    Variant(check_suite::VariantArgs),
     /// Run a cluster of programs that talk over TCP, disturb their links, and judge what they did.
     Cluster(ClusterArgs),
     /// Judge a recorded history.

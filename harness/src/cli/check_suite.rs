@@ -1,7 +1,7 @@
-//! `splitbrain check-suite`: mutation testing for suites. A right program must pass, every broken
-//! one must lose points, and every item should catch one.
+//! `splitbrain check-suite`: mutation testing for suites. A correct program and its correct
+//! variants must keep every point, and every broken variant must lose some.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -9,6 +9,7 @@ use results::document::SuiteCheckDocument;
 use results::{Exit, render};
 use workloads::random::Seed;
 use workloads::suite::{ItemKind, Suite};
+use workloads::variant::Variant;
 use workloads::{Bug, workload_of};
 
 use super::Failure;
@@ -21,7 +22,9 @@ use super::output::Output;
 use super::store::directory;
 use super::suite::{self, Subject};
 use super::test::draw_seed;
-use crate::grade::grade;
+use crate::grade::{GradeRequest, check_start};
+use crate::mutation::{Baseline, Mutant, Target, derive, wrapper};
+use crate::stop::Stops;
 use crate::supervisor::Program;
 
 /// `splitbrain check-suite`.
@@ -30,7 +33,7 @@ pub(crate) struct CheckSuiteArgs {
     /// One of `splitbrain list suites`, or the path of a suite or of a workload file.
     suite: String,
 
-    /// A program that is right; for a built-in workload, its reference node by default.
+    /// A correct program. For a built-in workload, the default is its reference node.
     #[arg(long, value_name = "PATH")]
     bin: Option<PathBuf>,
 
@@ -38,14 +41,22 @@ pub(crate) struct CheckSuiteArgs {
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
     args: Vec<String>,
 
-    /// A directory of right programs, for clusters and for items that name their program.
+    /// A directory of correct programs, for clusters and for items that name their program.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 
-    /// A broken program with its arguments, or a directory of programs; can be given several times.
-    /// By default: the bugs that the workload's file lists, or else `splitbrain node yes-man`.
+    /// A variant to derive from the correct program, or `all`; may be repeated. Without --variant
+    /// and --broken, all variants and the bugs in the workload's file are graded.
+    #[arg(long, value_name = "NAME", value_parser = variant_names())]
+    variant: Vec<String>,
+
+    /// A broken program with its arguments, or a directory of programs; may be repeated.
     #[arg(long, value_name = "COMMAND")]
     broken: Vec<String>,
+
+    /// Stop grading a variant at the first item that it fails.
+    #[arg(long)]
+    quick: bool,
 
     /// The seed of all gradings.
     #[arg(long)]
@@ -60,42 +71,77 @@ pub(crate) struct CheckSuiteArgs {
     pub(super) limits: LimitFlags,
 }
 
+fn variant_names() -> Vec<&'static str> {
+    let names = Variant::ALL.iter().map(|variant| variant.as_str());
+    names.chain(["all"]).collect()
+}
+
+impl CheckSuiteArgs {
+    fn has_selection(&self) -> bool {
+        !self.variant.is_empty() || !self.broken.is_empty()
+    }
+
+    fn selects(&self, variant: Variant) -> bool {
+        let is_named = |name: &String| name == "all" || name == variant.as_str();
+        !self.has_selection() || self.variant.iter().any(is_named)
+    }
+}
+
+/// `splitbrain variant`.
+#[derive(Debug, Args)]
+pub(crate) struct VariantArgs {
+    #[command(flatten)]
+    config: wrapper::Config,
+    /// The correct program.
+    bin: PathBuf,
+    /// Its arguments.
+    args: Vec<String>,
+}
+
+/// Runs a program as a variant, and exits with the program's code.
+pub(super) fn run_variant(variant: &VariantArgs) -> Result<Exit, Failure> {
+    match wrapper::run(&variant.config, &variant.bin, &variant.args) {
+        Ok(code) => std::process::exit(code),
+        Err(error) => {
+            let message = format!("cannot run {}: {error}", variant.bin.display());
+            Err(Failure::new(Exit::Io, message))
+        }
+    }
+}
+
 pub(super) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, Failure> {
     let suite = suite::chosen(suite::load(&args.suite)?, &[])?;
     let seed = args.seed.unwrap_or_else(draw_seed);
-    let mut requests = Vec::new();
-    for (name, subject) in subjects(args, &suite, seed)? {
-        requests.push((name, subject.request(suite.clone())?));
+    let request = |program, dir| {
+        let subject = Subject {
+            program,
+            dir,
+            seed,
+            clock: Time::Auto.clock(),
+            verify: false,
+        };
+        subject.request(suite.clone())
+    };
+    let correct = request(correct_program(args, &suite)?, args.dir.clone())?;
+    let mut broken = Vec::new();
+    for command in &args.broken {
+        let (program, dir) = broken_program(command, args.dir.clone());
+        broken.push((command.as_str(), request(program, dir)?));
     }
-    let dir = directory(&format!("check-{}", suite.name), seed)?;
+    let check = Check {
+        args,
+        correct,
+        broken,
+        dir: directory(&format!("check-{}", suite.name), seed)?,
+        output,
+    };
     super::runtime()?.block_on(async {
         let mut interrupts = Interrupts::listen(args.limits.budget())?;
-        let mut grades = Vec::new();
-        for (number, (name, mut request)) in requests.into_iter().enumerate() {
-            request.dir = dir.join(number.to_string());
-            let graded = grade(&request, &mut Watcher::new(output), &mut interrupts.stops).await;
-            if let Some(exit) = interrupts.exit() {
-                return Ok(exit);
-            }
-            if let Some(start) = &graded.start {
-                return Err(Failure::usage(format!(
-                    "{name} shows nothing about the suite: {}",
-                    start.summary
-                )));
-            }
-            output.say(&format!(
-                "{name}: {} of {} points",
-                graded.points, graded.max_points
-            ));
-            grades.push((name, graded));
-        }
-        let mut document = SuiteCheckDocument::new(&grades[0].1, &grades[1..]);
-        (document.seed, document.record) = (seed.to_string(), dir.display().to_string());
-        for (item, checked) in suite.items.iter().zip(&mut document.items) {
-            if let ItemKind::Transcript(case) = &item.kind {
-                checked.blind_spots = case.blind_spots();
-            }
-        }
+        let Some(mut document) = check.run(&mut interrupts.stops).await? else {
+            return Ok(interrupts.exit().unwrap_or(Exit::Interrupted));
+        };
+        (document.seed, document.record) = (seed.to_string(), check.dir.display().to_string());
+        document.exhaustive = !args.quick && args.variant.is_empty();
         output.print(&match args.format {
             Format::Json => render::to_json(&document)?,
             Format::Human => render::suite_check_report(&document, output.style()),
@@ -104,79 +150,136 @@ pub(super) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, Failur
     })
 }
 
-/// The right program, and then the broken ones, each with its name.
-fn subjects(
-    args: &CheckSuiteArgs,
-    suite: &Suite,
-    seed: Seed,
-) -> Result<Vec<(String, Subject)>, Failure> {
-    let subject = |program, dir| Subject {
-        program,
-        dir,
-        seed,
-        clock: Time::Auto.clock(),
-        verify: false,
-    };
-    let bugs = bugs_of(suite);
-    let right = match (&args.bin, bugs.iter().find(|bug| is_reference(bug))) {
-        (Some(bin), _) => Some(Program::new(bin, &args.args)),
-        (None, Some(bug)) if args.dir.is_none() => Some(reference(bug.node, None)?),
-        (None, _) => None,
-    };
-    let mut all = vec![(
-        "the right program".to_owned(),
-        subject(right.clone(), args.dir.clone()),
-    )];
-    for command in &args.broken {
-        let words: Vec<String> = command.split_whitespace().map(str::to_owned).collect();
-        all.push((
-            command.clone(),
-            match (Path::new(command), words.split_first()) {
-                (dir, _) if dir.is_dir() => subject(None, Some(dir.to_owned())),
-                (path, Some((bin, rest))) if !path.is_file() => {
-                    subject(Some(Program::new(bin, rest)), args.dir.clone())
-                }
-                (path, _) => subject(Some(Program::new(path, &[])), args.dir.clone()),
-            },
-        ));
-    }
-    if args.broken.is_empty()
-        && suite
-            .items
-            .iter()
-            .any(|item| item.program.is_some() || item.kind.word() == "cluster")
-    {
-        return Err(Failure::usage(
-            "--broken DIR is missing: a directory like --dir, with broken programs",
-        ));
-    }
-    for bug in bugs.iter().filter(|_| args.broken.is_empty()) {
-        let program = match right.clone().filter(|_| !is_reference(bug)) {
-            Some(mut right) => {
-                right.args.extend(["--bug", bug.name].map(String::from));
-                right
-            }
-            None => reference(bug.node, Some(bug.name))?,
-        };
-        all.push((bug.name.to_owned(), subject(Some(program), None)));
-    }
-    if all.len() == 1 {
-        all.push((
-            YES_MAN.to_owned(),
-            subject(Some(reference(YES_MAN, None)?), None),
-        ));
-    }
-    Ok(all)
+struct Check<'a> {
+    args: &'a CheckSuiteArgs,
+    correct: GradeRequest,
+    /// The programs of `--broken`, by their commands.
+    broken: Vec<(&'a str, GradeRequest)>,
+    dir: PathBuf,
+    output: &'a Output,
 }
 
-/// The bugs that the workloads of a suite list.
-fn bugs_of(suite: &Suite) -> Vec<&'static Bug> {
+impl Check<'_> {
+    /// Grades the correct program and all mutants. Returns `None` if it was interrupted.
+    async fn run(&self, stop: &mut Stops) -> Result<Option<SuiteCheckDocument>, Failure> {
+        let broken = self.broken.iter().map(|(name, request)| (*name, request));
+        for (name, request) in [("the correct program", &self.correct)]
+            .into_iter()
+            .chain(broken)
+        {
+            let mut request = request.clone();
+            request.dir.clone_from(&self.dir);
+            if let Some(start) = check_start(&request, stop).await {
+                let message = format!("{name} shows nothing about the suite: {}", start.summary);
+                return Err(Failure::usage(message));
+            }
+        }
+        let (mut watcher, mut baselines) = (Watcher::new(self.output), Vec::new());
+        for target in Target::split(&self.correct) {
+            match target
+                .observe(&self.dir.join("0"), &mut watcher, stop)
+                .await
+            {
+                Some(baseline) => baselines.push(baseline),
+                None => return Ok(None),
+            }
+        }
+        let mut variants = Vec::new();
+        for (number, mutant) in (1..).zip(self.mutants(&baselines)?) {
+            let dir = self.dir.join(number.to_string());
+            let checked = mutant.check(&baselines, &dir, self.args.quick, &mut watcher, stop);
+            match checked.await {
+                Some(variant) => variants.push(variant),
+                None => return Ok(None),
+            }
+        }
+        let items = baselines.iter().map(Baseline::to_row).collect();
+        let suite = &self.correct.suite.name;
+        Ok(Some(SuiteCheckDocument::new(suite, items, variants)))
+    }
+
+    fn mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, Failure> {
+        let mut mutants = Vec::new();
+        for variant in Variant::ALL.iter().filter(|one| self.args.selects(**one)) {
+            mutants.extend(derive(*variant, baselines)?);
+        }
+        for (name, request) in &self.broken {
+            let targets = Target::split(request).into_iter();
+            let requests = targets.map(|target| Some(target.request));
+            mutants.push(Mutant::broken(name, requests.collect()));
+        }
+        if !self.args.has_selection() {
+            mutants.extend(bugs(&Target::split(&self.correct))?);
+        }
+        if mutants.is_empty() {
+            return Err(Failure::usage(
+                "--broken DIR is missing: a directory like --dir, with broken programs",
+            ));
+        }
+        Ok(mutants)
+    }
+}
+
+/// Returns `--bin`, or else the reference node of the suite's workloads.
+fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Program>, Failure> {
+    if let Some(bin) = &args.bin {
+        return Ok(Some(Program::new(bin, &args.args)));
+    }
     let workloads = suite.items.iter().filter_map(|item| match &item.kind {
-        ItemKind::Run(run) => workload_of(&run.options).ok(),
+        ItemKind::Run(run) if args.dir.is_none() => workload_of(&run.options).ok(),
         _ => None,
     });
-    let bugs = workloads
-        .flat_map(|workload| &workload.bugs)
-        .map(|bug| (bug.name, bug));
-    bugs.collect::<BTreeMap<_, _>>().into_values().collect()
+    let bugs = workloads.filter_map(|workload| workload.bugs.iter().find(|bug| is_reference(bug)));
+    let mut nodes = bugs
+        .map(|bug| bug.node)
+        .collect::<BTreeSet<_>>()
+        .into_iter();
+    Ok(match (nodes.next(), nodes.next()) {
+        (None, _) => None,
+        (Some(node), None) => Some(reference(node, None)?),
+        (Some(_), Some(_)) => Some(reference("{workload}", None)?),
+    })
+}
+
+/// Returns the program and the directory of programs for a value of `--broken`.
+fn broken_program(command: &str, dir: Option<PathBuf>) -> (Option<Program>, Option<PathBuf>) {
+    let words: Vec<String> = command.split_whitespace().map(str::to_owned).collect();
+    match (Path::new(command), words.split_first()) {
+        (path, _) if path.is_dir() => (None, Some(path.to_owned())),
+        (path, Some((bin, rest))) if !path.is_file() => (Some(Program::new(bin, rest)), dir),
+        (path, _) => (Some(Program::new(path, &[])), dir),
+    }
+}
+
+/// Returns a mutant for each bug in the workloads' files, or `yes-man` if there is none.
+fn bugs(targets: &[Target]) -> Result<Vec<Mutant>, Failure> {
+    let bugs_of = |target: &Target| -> &'static [Bug] {
+        target.workload.map_or(&[], |workload| &workload.bugs)
+    };
+    let names = targets.iter().flat_map(bugs_of).map(|bug| bug.name);
+    let mut mutants = Vec::new();
+    for name in names.collect::<BTreeSet<_>>() {
+        let mut requests = Vec::new();
+        for target in targets {
+            let program = match bugs_of(target).iter().find(|bug| bug.name == name) {
+                Some(bug) if is_reference(bug) => Some(reference(bug.node, Some(name))?),
+                Some(_) => target.request.program.clone().map(|mut program| {
+                    program.args.extend(["--bug", name].map(String::from));
+                    program
+                }),
+                None => None,
+            };
+            requests.push(program.and_then(|program| target.with_program(program)));
+        }
+        mutants.push(Mutant::broken(name, requests));
+    }
+    if mutants.is_empty() {
+        let program = reference(YES_MAN, None)?;
+        let requests = targets.iter().map(|one| one.with_program(program.clone()));
+        let requests: Vec<_> = requests.collect();
+        if requests.iter().any(Option::is_some) {
+            mutants.push(Mutant::broken(YES_MAN, requests));
+        }
+    }
+    Ok(mutants)
 }

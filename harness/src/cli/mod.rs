@@ -147,6 +147,7 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Test(args) => test::run(args, &output),
         Command::Grade(args) => grade::run(args, &output),
         Command::CheckSuite(args) => check_suite::run(args, &output),
+        Command::Variant(args) => check_suite::run_variant(args),
         Command::Cluster(args) => cluster::run(args, &output),
         Command::Check(args) => check::run(args, &output),
         Command::Replay(args) => replay::run(args, &output),

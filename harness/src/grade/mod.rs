@@ -5,6 +5,7 @@
 //! follow one by one, because they would take processor time from each other. `points` converts
 //! results to points and has no effects.
 
+mod partial;
 mod points;
 mod start;
 #[cfg(test)]
@@ -29,6 +30,7 @@ use crate::run::{Clock, Place, RunRequest, program_words, run};
 use crate::stop::{Cause, Stops};
 use crate::supervisor::Program;
 use crate::transcript_run::run_transcript;
+pub use partial::{check_start, grade_item};
 pub use points::ungraded;
 
 /// Length of a transcript for the time limits; its own timeout ends it earlier.
@@ -102,13 +104,7 @@ pub async fn grade(
     stop: &mut Stops,
 ) -> GradeDocument {
     let suite = &request.suite;
-    let mut grader = Grader {
-        request,
-        watcher,
-        stop,
-        interrupted: false,
-        results: suite.items.iter().map(|_| None).collect(),
-    };
+    let mut grader = Grader::new(request, watcher, stop);
     let start = grader.start().await;
     if start.is_none() && !grader.interrupted {
         grader.transcripts().await;
@@ -173,7 +169,21 @@ struct Grader<'a> {
     results: Vec<Option<ItemResult>>,
 }
 
-impl Grader<'_> {
+impl<'a> Grader<'a> {
+    fn new(
+        request: &'a GradeRequest,
+        watcher: &'a mut dyn GradeWatcher,
+        stop: &'a mut Stops,
+    ) -> Self {
+        Self {
+            request,
+            watcher,
+            stop,
+            interrupted: false,
+            results: request.suite.items.iter().map(|_| None).collect(),
+        }
+    }
+
     /// Runs all transcripts, two at a time.
     async fn transcripts(&mut self) {
         let request = self.request;

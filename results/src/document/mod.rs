@@ -23,7 +23,7 @@ pub use evidence::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep};
 pub use grade::{GradeDocument, ItemResult, Mismatch};
 pub use several::TestsDocument;
 pub use stats::{LinkCounts, Stats};
-pub use suite_check::{CheckedItem, SuiteCheckDocument};
+pub use suite_check::{CheckedItem, CheckedVariant, SuiteCheckDocument, VariantOutcome};
 pub use verdict::{Level, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]

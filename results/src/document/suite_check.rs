@@ -1,79 +1,149 @@
-//! `splitbrain/suite-check/1`: what the items of a suite catch.
+//! `splitbrain/suite-check/1`: the result of mutation testing for a suite.
 
 use checker::Verdict;
 use serde::Serialize;
 
-use super::grade::GradeDocument;
+use super::grade::ItemResult;
 
-/// What `check-suite --format json` prints.
+/// The output of `check-suite --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct SuiteCheckDocument {
     /// The name and version of this format.
     pub schema: &'static str,
     /// The suite's name.
     pub suite: String,
-    /// Valid if the right program passes, no broken one does, and every item catches one.
+    /// Valid if the correct program passes and every variant has the expected result or a recorded
+    /// exception.
     pub verdict: Verdict,
     /// The seed of all gradings.
     pub seed: String,
-    /// The directory with their runs: the right program in `0`, the broken ones from `1` on.
+    /// The directory with their runs: the correct program in `0`, the variants from `1` on.
     pub record: String,
-    /// The items, in the order of the suite.
+    /// True if every default variant was graded by every item that it affects. Only then does an
+    /// empty `catches` mean that the item catches nothing.
+    pub exhaustive: bool,
+    /// The items, in the order of the suite. An item of a nested suite has the id `OUTER/INNER`.
     pub items: Vec<CheckedItem>,
-    /// The broken programs that no item catches.
+    /// The derived variants, the workload's bugs, and the programs of `--broken`.
+    pub variants: Vec<CheckedVariant>,
+    /// The broken variants that no item catches and no exception explains.
     pub survivors: Vec<String>,
 }
 
-/// What one item catches.
+/// The variants that one item catches.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct CheckedItem {
     /// The item's id.
     pub id: String,
-    /// The verdict of the right program.
+    /// The verdict of the correct program.
     pub right: Verdict,
-    /// Why that is not valid.
+    /// The reason if that is not valid.
     pub note: String,
-    /// The broken programs that fail it, while the right one passes.
+    /// The broken variants that fail the item, while the correct program does not.
     pub catches: Vec<String>,
-    /// What a transcript cannot catch.
+    /// The mistakes that a transcript cannot catch.
     pub blind_spots: Option<String>,
 }
 
-impl SuiteCheckDocument {
-    /// Compares the grades of broken programs, each with its name, with that of a right one.
+impl CheckedItem {
+    /// Creates the row for the correct program's result, without catches.
     #[must_use]
-    pub fn new(right: &GradeDocument, broken: &[(String, GradeDocument)]) -> Self {
-        let items = right.items.iter().enumerate().map(|(at, item)| {
-            let tells =
-                |other: Verdict| (item.verdict, other) == (Verdict::Valid, Verdict::Invalid);
-            let caught = broken
-                .iter()
-                .filter(|(_, grade)| tells(grade.items[at].verdict));
-            CheckedItem {
-                id: item.id.clone(),
-                right: item.verdict,
-                note: item.note.clone(),
-                catches: caught.map(|(name, _)| name.clone()).collect(),
-                blind_spots: None,
-            }
-        });
-        let items: Vec<CheckedItem> = items.collect();
-        let names = broken.iter().map(|(name, _)| name.clone());
-        let survivors: Vec<String> = names
-            .filter(|name| items.iter().all(|item| !item.catches.contains(name)))
-            .collect();
-        let is_sharp = survivors.is_empty() && items.iter().all(|item| !item.catches.is_empty());
+    pub fn new(id: &str, correct: &ItemResult, blind_spots: Option<String>) -> Self {
+        Self {
+            id: id.to_owned(),
+            right: correct.verdict,
+            note: correct.note.clone(),
+            catches: Vec::new(),
+            blind_spots,
+        }
+    }
+}
+
+/// The result of one variant.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct CheckedVariant {
+    /// The name of the variant or bug, or the command of `--broken`.
+    pub name: String,
+    /// The result, compared with the expectation.
+    pub outcome: VariantOutcome,
+    /// The items that the variant fails. For `unknown`, the items without a verdict.
+    pub items: Vec<String>,
+    /// The recorded exception, the evidence for `not-applicable`, or the note of the first item.
+    pub reason: String,
+    /// The directory with its runs, if there are any.
+    pub record: Option<String>,
+}
+
+/// The result of a variant, compared with the expectation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum VariantOutcome {
+    /// A broken variant failed an item.
+    Caught,
+    /// A broken variant failed no item, and no exception explains that.
+    Survived,
+    /// A broken variant failed no item, and the task allows it.
+    Allowed,
+    /// A correct variant kept every point.
+    Passed,
+    /// A correct variant lost points, and no exception explains that.
+    Failed,
+    /// A correct variant lost points, and the task forbids it.
+    Forbidden,
+    /// The variant cannot differ from the correct program.
+    NotApplicable,
+    /// An item had no verdict, so the result is not known.
+    Unknown,
+}
+
+impl VariantOutcome {
+    /// Returns the outcome's contribution to the verdict on the suite.
+    #[must_use]
+    pub fn verdict(self) -> Verdict {
+        match self {
+            Self::Survived | Self::Failed => Verdict::Invalid,
+            Self::Unknown => Verdict::Unknown,
+            _ => Verdict::Valid,
+        }
+    }
+
+    /// Returns the label for tables. Outcomes that need attention are in upper case.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Caught => "caught",
+            Self::Survived => "SURVIVED",
+            Self::Allowed => "allowed",
+            Self::Passed => "passed",
+            Self::Failed => "LOST POINTS",
+            Self::Forbidden => "forbidden",
+            Self::NotApplicable => "not applicable",
+            Self::Unknown => "UNKNOWN",
+        }
+    }
+}
+
+impl SuiteCheckDocument {
+    /// Combines the results, and fills in the catches of each item.
+    #[must_use]
+    pub fn new(suite: &str, mut items: Vec<CheckedItem>, variants: Vec<CheckedVariant>) -> Self {
+        let with = |outcome| variants.iter().filter(move |one| one.outcome == outcome);
+        for item in &mut items {
+            let caught = with(VariantOutcome::Caught).filter(|one| one.items.contains(&item.id));
+            item.catches = caught.map(|one| one.name.clone()).collect();
+        }
+        let survivors = with(VariantOutcome::Survived).map(|one| one.name.clone());
+        let verdicts = variants.iter().map(|one| one.outcome.verdict());
         Self {
             schema: "splitbrain/suite-check/1",
-            suite: right.suite.clone(),
-            verdict: match right.verdict {
-                Verdict::Valid if !is_sharp => Verdict::Invalid,
-                verdict => verdict,
-            },
+            suite: suite.to_owned(),
+            verdict: Verdict::merge(items.iter().map(|item| item.right).chain(verdicts)),
             seed: String::new(),
             record: String::new(),
+            exhaustive: false,
+            survivors: survivors.collect(),
             items,
-            survivors,
+            variants,
         }
     }
 }

@@ -130,6 +130,12 @@ impl Operations {
         self.ops.iter().filter_map(|op| op.model).collect()
     }
 
+    pub(crate) fn request_types(&self, is_read_only: bool) -> Vec<&str> {
+        let sent = self.ops.iter().filter(|op| op.expires_ns.is_none());
+        let ops = sent.filter(|op| op.is_read_only == is_read_only);
+        ops.filter_map(|op| op.exchange.invoke.kind()).collect()
+    }
+
     pub(crate) fn required(&'static self) -> Vec<Required> {
         let mut all: Vec<Required> = Vec::new();
         for op in self.ops.iter().filter(|op| op.is_required) {

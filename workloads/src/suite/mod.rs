@@ -19,6 +19,7 @@ use crate::options::{MOST_SEEDS, RunOptions};
 use crate::random::Seed;
 use crate::toml_file::{FileErrors, schema_of};
 use crate::transcript::Case;
+use crate::variant::VariantTables;
 use crate::workload::Workload;
 
 /// Number of runs for each check of a workload.
@@ -35,6 +36,8 @@ pub struct Suite {
     pub notes: Option<String>,
     /// The items, in the order of the file.
     pub items: Vec<Item>,
+    /// The exceptions and delays for `check-suite`.
+    pub variants: VariantTables,
 }
 
 /// One row of the table of points.
@@ -224,6 +227,7 @@ impl Suite {
             title: workload.title.to_owned(),
             notes: None,
             items: checks.iter().enumerate().map(item).collect(),
+            variants: VariantTables::new(),
         }
     }
 

@@ -7,10 +7,11 @@ use serde::Deserialize;
 
 use super::{ClusterItem, Item, ItemKind, RunItem, Suite};
 use crate::options::MOST_POINTS;
-use crate::registry::load_workload;
+use crate::registry::{load_workload, workload_of};
 use crate::rules::WrittenRule;
 use crate::toml_file::{At, FileErrors, TomlFile};
 use crate::transcript::WrittenCase;
+use crate::variant::{self, VariantTables};
 use crate::workload_file::Find;
 
 /// A suite as it is written.
@@ -20,6 +21,9 @@ pub(super) struct SuiteFile {
     suite: Head,
     #[serde(default)]
     item: Vec<WrittenItem>,
+    /// Exceptions and delays for `splitbrain check-suite`, by the name of a variant or a bug.
+    #[serde(default)]
+    variant: VariantTables,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -127,9 +131,21 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
             name: head.name,
             title: head.title,
             notes: head.notes,
+            variants: read_variants(file, written.variant, &items),
             items,
         }
     })
+}
+
+fn read_variants(file: &mut TomlFile<'_>, tables: VariantTables, items: &[Item]) -> VariantTables {
+    let workloads = items.iter().filter_map(|item| match &item.kind {
+        ItemKind::Run(run) => workload_of(&run.options).ok(),
+        _ => None,
+    });
+    let bugs = workloads.flat_map(|workload| &workload.bugs);
+    let bugs: Vec<&str> = bugs.map(|bug| bug.name).collect();
+    let ids: Vec<&str> = items.iter().map(|item| item.id.as_str()).collect();
+    variant::read(file, tables, &bugs, &ids)
 }
 
 /// A run needs a workload that exists, with the checks that it leaves out, and possible numbers.

@@ -18,6 +18,7 @@ use crate::generator::NewGenerator;
 use crate::operations::Operations;
 use crate::options::{Concurrency, RunOptions};
 use crate::toml_file::{FileErrors, TomlFile, prose, schema_of};
+use crate::variant::{self, VariantTables};
 use crate::workload::{Bug, Workload};
 use crate::{anti_entropy, kafka, lww_kv, txn, vector_kv};
 use written::WorkloadFile;
@@ -85,6 +86,8 @@ pub(crate) fn read(name: &str, text: &str, find: Find<'_>) -> Result<Workload, F
             });
         }
         requirements::add(file, &written, &mut workload);
+        let bugs: Vec<&str> = workload.bugs.iter().map(|bug| bug.name).collect();
+        workload.variants = variant::read(file, written.variant.clone(), &bugs, &[]);
         if workload.is_http() {
             check_http(file, &workload);
         }
@@ -156,6 +159,7 @@ fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload 
         checks: checks::of_operations(file, written, &operations),
         bugs: Vec::new(),
         requirements: Vec::new(),
+        variants: VariantTables::new(),
         operations: Box::leak(Box::new(operations)),
         clients: clients.or(transactions),
     }

@@ -9,6 +9,7 @@ use serde_json::Value;
 use crate::operations::{Common, WrittenOp};
 use crate::options::RunOptions;
 use crate::rules::WrittenRule;
+use crate::variant::VariantTables;
 use crate::workload::Bug;
 
 /// A workload file.
@@ -40,6 +41,9 @@ pub(super) struct WorkloadFile {
     /// The promises that a program must keep, each with the check that enforces it.
     #[serde(default)]
     pub(super) requirement: BTreeMap<String, WrittenRequirement>,
+    /// Exceptions and delays for `splitbrain check-suite`, by the name of a variant or a bug.
+    #[serde(default)]
+    pub(super) variant: VariantTables,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]

@@ -6,45 +6,66 @@ use super::super::style::{Style, Tone};
 use super::super::text::wrapped;
 use super::grid::{Cell, Grid};
 use super::run::join;
-use crate::document::SuiteCheckDocument;
+use crate::document::{CheckedVariant, SuiteCheckDocument, VariantOutcome};
 
-/// A row for each item with what it catches, and then what is to be mended.
+/// Renders a row for each variant with the items that it fails, followed by the findings.
 #[must_use]
 pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
-    let mut grid = Grid::new(&["item", "right program", "catches"]);
-    let (mut unfair, mut blunt) = (Vec::new(), Vec::new());
-    for item in &check.items {
-        let catches = if item.right != Verdict::Valid {
-            unfair.push(item.id.clone());
-            item.note.clone()
-        } else if item.catches.is_empty() {
-            blunt.push(item.id.clone());
-            let why = item
-                .blind_spots
-                .as_ref()
-                .map(|spots| format!(": it {spots}"));
-            format!("nothing{}", why.unwrap_or_default())
-        } else {
-            item.catches.join(", ")
-        };
-        let right = Cell::new(Tone::of(item.right), item.right.word());
-        grid.push(vec![item.id.as_str().into(), right, catches.into()]);
+    let mut grid = Grid::new(&["variant", "result", "failed items, or reason"]);
+    for variant in &check.variants {
+        let result = Cell::new(Tone::of(variant.outcome.verdict()), variant.outcome.label());
+        let name = variant.name.as_str();
+        grid.push(vec![name.into(), result, details(variant).into()]);
     }
-    let findings = [
-        ("Items that the right program does not pass", &unfair),
-        ("Items that catch nothing", &blunt),
-        ("Broken programs that no item catches", &check.survivors),
-    ];
-    let findings = findings.iter().filter(|(_, names)| !names.is_empty());
-    let mut text: String = findings
-        .map(|(what, names)| wrapped(&format!("{what}: {}.", names.join(", ")), style))
-        .collect();
-    if text.is_empty() {
-        text = wrapped(
-            "The right program passes, no broken one does, and every item catches one.",
-            style,
-        );
-    }
+    let findings = findings(check);
+    let findings = findings.iter().map(|line| wrapped(line, style)).collect();
     let record = format!("{}  {}\n", style.paint(Tone::Faint, "record"), check.record);
-    join(vec![grid.render(style, 0), text, record])
+    join(vec![grid.render(style, 0), findings, record])
+}
+
+fn details(variant: &CheckedVariant) -> String {
+    let items = variant.items.join(", ");
+    match variant.outcome {
+        VariantOutcome::Caught => items,
+        _ if items.is_empty() => variant.reason.clone(),
+        _ => format!("{items}: {}", variant.reason),
+    }
+}
+
+fn findings(check: &SuiteCheckDocument) -> Vec<String> {
+    let mut lines = Vec::new();
+    for item in &check.items {
+        let id = &item.id;
+        if item.right != Verdict::Valid {
+            let note = &item.note;
+            lines.push(format!("The correct program does not pass {id}: {note}"));
+        } else if check.exhaustive && item.catches.is_empty() {
+            let why = item.blind_spots.as_ref();
+            let why = why.map_or(String::new(), |spots| format!(" It {spots}."));
+            lines.push(format!("Warning: item {id} catches nothing.{why}"));
+        }
+    }
+    let problems = [
+        (
+            VariantOutcome::Survived,
+            "Broken variants that keep every point",
+            "Add an item that catches each, or record `allowed = \"REASON\"` in [variant.NAME].",
+        ),
+        (
+            VariantOutcome::Failed,
+            "Correct variants that lose points",
+            "Relax the items, or record `forbidden = \"REASON\"` in [variant.NAME].",
+        ),
+    ];
+    for (outcome, label, advice) in problems {
+        let variants = check.variants.iter().filter(|one| one.outcome == outcome);
+        let names: Vec<&str> = variants.map(|one| one.name.as_str()).collect();
+        if !names.is_empty() {
+            lines.push(format!("{label}: {}. {advice}", names.join(", ")));
+        }
+    }
+    if check.verdict == Verdict::Valid {
+        lines.push("PASS: every variant has the expected result or a recorded reason.".to_owned());
+    }
+    lines
 }

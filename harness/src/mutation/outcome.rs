@@ -1,0 +1,62 @@
+//! Compares the results of a mutant with the expectation.
+
+use checker::Verdict;
+use results::document::{CheckedVariant, VariantOutcome};
+
+use super::Mutant;
+
+/// An item in which the mutant has a worse verdict than the correct program.
+pub(super) struct Deviation<'a> {
+    pub(super) item: &'a str,
+    pub(super) verdict: Verdict,
+    pub(super) note: String,
+    /// The exception that the suite or workload records for the mutant in this item.
+    pub(super) exception: Option<&'a str>,
+}
+
+/// The reason why a variant affects no item.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Untested {
+    /// The task or the program has nothing that the variant could change.
+    NotApplicable(&'static str),
+    /// The variant could differ, but the suite never creates the situation. It survives.
+    Gap(&'static str),
+}
+
+/// Returns the mutant's row, without `record`. `exception` covers all items that it affects.
+pub(super) fn classify(
+    mutant: &Mutant,
+    deviations: &[Deviation<'_>],
+    exception: Option<&str>,
+) -> CheckedVariant {
+    let (failed, undecided): (Vec<_>, Vec<_>) = deviations
+        .iter()
+        .partition(|one| one.verdict == Verdict::Invalid);
+    let (excused, unexcused): (Vec<_>, Vec<_>) =
+        failed.iter().partition(|one| one.exception.is_some());
+    let row = |outcome, items: &[&Deviation<'_>], reason: Option<&str>| CheckedVariant {
+        name: mutant.name.clone(),
+        outcome,
+        items: items.iter().map(|one| one.item.to_owned()).collect(),
+        reason: reason
+            .or(items.first().map(|one| one.note.as_str()))
+            .unwrap_or_default()
+            .to_owned(),
+        record: None,
+    };
+    match (mutant.is_correct, mutant.untested) {
+        (_, Some(Untested::NotApplicable(why))) | (true, Some(Untested::Gap(why))) => {
+            row(VariantOutcome::NotApplicable, &[], Some(why))
+        }
+        (false, _) if !failed.is_empty() => row(VariantOutcome::Caught, &failed, None),
+        (false, _) if exception.is_some() => row(VariantOutcome::Allowed, &[], exception),
+        (true, _) if !unexcused.is_empty() => row(VariantOutcome::Failed, &unexcused, None),
+        (true, _) if !excused.is_empty() => {
+            row(VariantOutcome::Forbidden, &excused, excused[0].exception)
+        }
+        _ if !undecided.is_empty() => row(VariantOutcome::Unknown, &undecided, None),
+        (false, Some(Untested::Gap(why))) => row(VariantOutcome::Survived, &[], Some(why)),
+        (false, None) => row(VariantOutcome::Survived, &[], None),
+        (true, None) => row(VariantOutcome::Passed, &[], None),
+    }
+}

@@ -1,0 +1,68 @@
+//! A message that keeps its original bytes until a variant changes it.
+
+use serde_json::{Map, Value, json};
+
+/// A JSON object with an envelope or, in transcripts, a bare body. The body is always an object.
+#[derive(Debug, Clone)]
+pub(super) struct Message {
+    line: Vec<u8>,
+    value: Value,
+}
+
+impl Message {
+    /// Parses a line without its newline. Returns `None` if the line is not a message.
+    pub(super) fn parse(line: &[u8]) -> Option<Self> {
+        let message = Self {
+            value: serde_json::from_slice(line).ok()?,
+            line: line.to_vec(),
+        };
+        message.body().is_object().then_some(message)
+    }
+
+    pub(super) fn new(src: &str, dest: &str, body: &Value) -> Self {
+        Self::from_value(json!({"src": src, "dest": dest, "body": body}))
+    }
+
+    fn from_value(value: Value) -> Self {
+        let line = value.to_string().into_bytes();
+        Self { line, value }
+    }
+
+    /// Returns the response to this request.
+    pub(super) fn response(&self, mut body: Value) -> Self {
+        body["in_reply_to"] = self.body()["msg_id"].clone();
+        match self.value.get("body") {
+            Some(_) => Self::new(self.dest(), self.src(), &body),
+            None => Self::from_value(body),
+        }
+    }
+
+    /// Returns the message with a changed body.
+    pub(super) fn edited(mut self, edit: impl FnOnce(&mut Map<String, Value>)) -> Self {
+        let pointer = self.value.get("body").map_or("", |_| "/body");
+        if let Some(Value::Object(body)) = self.value.pointer_mut(pointer) {
+            edit(body);
+        }
+        Self::from_value(self.value)
+    }
+
+    pub(super) fn line(&self) -> &[u8] {
+        &self.line
+    }
+
+    pub(super) fn src(&self) -> &str {
+        self.value["src"].as_str().unwrap_or_default()
+    }
+
+    pub(super) fn dest(&self) -> &str {
+        self.value["dest"].as_str().unwrap_or_default()
+    }
+
+    pub(super) fn body(&self) -> &Value {
+        self.value.get("body").unwrap_or(&self.value)
+    }
+
+    pub(super) fn kind(&self) -> &str {
+        self.body()["type"].as_str().unwrap_or_default()
+    }
+}

@@ -1,0 +1,83 @@
+//! The interface of a variant's state machine, and the node that it acts on.
+
+use protocol::Service;
+
+use super::message::Message;
+
+/// The state machine of a variant. By default, messages pass unchanged in both directions.
+pub(super) trait Behavior {
+    /// Handles a message from the network.
+    fn on_input(&mut self, node: &mut Node, message: Message) {
+        node.deliver(&message);
+    }
+
+    /// Handles a message from the program.
+    fn on_output(&mut self, node: &mut Node, message: Message) {
+        node.send(&message);
+    }
+
+    /// Returns the time of the next call of `on_timer`.
+    fn deadline_ms(&self) -> Option<u64> {
+        None
+    }
+
+    /// Handles the deadline.
+    fn on_timer(&mut self, _node: &mut Node) {}
+}
+
+/// The node's identity, its clock, and the bytes that wait to be written.
+#[derive(Debug, Default)]
+pub(super) struct Node {
+    pub(super) id: String,
+    pub(super) ids: Vec<String>,
+    pub(super) now_ms: u64,
+    pub(super) to_program: Vec<u8>,
+    pub(super) to_network: Vec<u8>,
+}
+
+impl Node {
+    /// Handles a line from the network. A line that is not a message passes unchanged.
+    pub(super) fn on_input(&mut self, behavior: &mut dyn Behavior, line: &[u8]) {
+        let Some(message) = Message::parse(line) else {
+            return push_line(&mut self.to_program, line);
+        };
+        if message.kind() == "init" {
+            let body = message.body();
+            self.id = body["node_id"].as_str().unwrap_or_default().to_owned();
+            self.ids = serde_json::from_value(body["node_ids"].clone()).unwrap_or_default();
+        }
+        behavior.on_input(self, message);
+    }
+
+    /// Handles a line from the program. A line that is not a message passes unchanged.
+    pub(super) fn on_output(&mut self, behavior: &mut dyn Behavior, line: &[u8]) {
+        match Message::parse(line) {
+            Some(message) => behavior.on_output(self, message),
+            None => push_line(&mut self.to_network, line),
+        }
+    }
+
+    /// Passes a message to the program.
+    pub(super) fn deliver(&mut self, message: &Message) {
+        push_line(&mut self.to_program, message.line());
+    }
+
+    /// Passes a message to the network.
+    pub(super) fn send(&mut self, message: &Message) {
+        push_line(&mut self.to_network, message.line());
+    }
+
+    pub(super) fn is_peer(&self, address: &str) -> bool {
+        address != self.id && self.ids.iter().any(|id| id == address)
+    }
+
+    /// Returns true for a client of the workload. `c0` only sends `init` and setup requests.
+    pub(super) fn is_client(&self, address: &str) -> bool {
+        address != "c0" && Service::at(address).is_none() && self.ids.iter().all(|id| id != address)
+    }
+}
+
+fn push_line(buffer: &mut Vec<u8>, line: &[u8]) {
+    buffer.extend_from_slice(line);
+    buffer.push(b'\n');
+}

@@ -1,0 +1,193 @@
+//! Variants with a single copy of the state, on the first node (the primary).
+//!
+//! Every program is initialized as a cluster of one node. The other nodes pass client requests to
+//! the primary, over the network or through the `lin-kv` service. Each request is executed at most
+//! once, so the variants are wrong only in not being distributed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::Service;
+use serde_json::{Value, json};
+
+use super::message::Message;
+use super::node::{Behavior, Node};
+
+/// Time between two polls of the service.
+const POLL_MS: u64 = 100;
+
+fn primary(node: &Node) -> &str {
+    node.ids.first().unwrap_or(&node.id)
+}
+
+/// Returns true for a client request that this node must pass to the primary.
+fn is_for_primary(node: &Node, message: &Message) -> bool {
+    primary(node) != node.id && node.is_client(message.src()) && message.kind() != "init"
+}
+
+/// Delivers a message, and hides the peers if it is `init`.
+fn deliver_alone(node: &mut Node, mut message: Message) {
+    if message.kind() == "init" {
+        message = message.edited(|body| _ = body.insert("node_ids".into(), json!([node.id])));
+    }
+    node.deliver(&message);
+}
+
+/// The primary's record of the last request that was forwarded for each client.
+#[derive(Default)]
+struct Sessions(BTreeMap<String, Session>);
+
+struct Session {
+    /// The node that the client is connected to.
+    origin: String,
+    msg_id: Option<u64>,
+}
+
+impl Sessions {
+    /// Delivers a forwarded request, unless it is a duplicate or outdated.
+    fn execute(&mut self, node: &mut Node, origin: &str, client: &str, body: &Value) {
+        let msg_id = body["msg_id"].as_u64();
+        if self.0.get(client).is_none_or(|last| last.msg_id < msg_id) {
+            let origin = origin.to_owned();
+            self.0.insert(client.to_owned(), Session { origin, msg_id });
+            node.deliver(&Message::new(client, &node.id, body));
+        }
+    }
+
+    /// Returns the origin if the program responds to a forwarded request. Sends any other message,
+    /// except to peers.
+    fn route(&self, node: &mut Node, message: &Message) -> Option<&str> {
+        let session = self.0.get(message.dest());
+        let reply_to = message.body()["in_reply_to"].as_u64();
+        let session = session.filter(|session| session.msg_id >= reply_to);
+        if session.is_none() && !node.is_peer(message.dest()) {
+            node.send(message);
+        }
+        session.map(|session| session.origin.as_str())
+    }
+}
+
+/// Forwards requests and responses over the network, without retries.
+#[derive(Default)]
+pub(super) struct SingleNode {
+    sessions: Sessions,
+    /// The `msg_id` of each client's pending request at this node.
+    pending: BTreeMap<String, Value>,
+}
+
+impl Behavior for SingleNode {
+    fn on_input(&mut self, node: &mut Node, message: Message) {
+        let (src, body) = (message.src(), message.body());
+        if is_for_primary(node, &message) {
+            self.pending.insert(src.to_owned(), body["msg_id"].clone());
+            let forward = json!({"type": "forward", "client": src, "body": body});
+            return node.send(&Message::new(&node.id, primary(node), &forward));
+        }
+        if !node.is_peer(src) {
+            return deliver_alone(node, message);
+        }
+        let (client, inner) = (body["client"].as_str().unwrap_or_default(), &body["body"]);
+        if primary(node) == node.id {
+            self.sessions.execute(node, src, client, inner);
+        } else if self.pending.get(client) == Some(&inner["in_reply_to"]) {
+            self.pending.remove(client);
+            node.send(&Message::new(&node.id, client, inner));
+        }
+    }
+
+    fn on_output(&mut self, node: &mut Node, message: Message) {
+        if let Some(origin) = self.sessions.route(node, &message) {
+            let body = json!({"type": "forward", "client": message.dest(), "body": message.body()});
+            node.send(&Message::new(&node.id, origin, &body));
+        }
+    }
+}
+
+/// Exchanges requests and responses through `lin-kv`, which no partition affects.
+///
+/// For each peer, a node writes an object from client to body under the key `WRITER>READER`, and
+/// polls the opposite key.
+#[derive(Default)]
+pub(super) struct UseService {
+    sessions: Sessions,
+    /// The pending requests or the last responses, by reader and client.
+    outboxes: BTreeMap<String, BTreeMap<String, Value>>,
+    /// The readers whose outbox is written at the next poll.
+    changed: BTreeSet<String>,
+    next_poll_ms: Option<u64>,
+}
+
+impl UseService {
+    /// The `msg_id` of the wrapper's calls. It is above those that the program uses for services.
+    const MSG_ID: u64 = 1 << 52;
+
+    fn call(node: &mut Node, mut body: Value) {
+        body["msg_id"] = Self::MSG_ID.into();
+        node.send(&Message::new(&node.id, Service::LinKv.name(), &body));
+    }
+
+    fn publish(&self, node: &mut Node, reader: &str) {
+        let value = json!({"writer": node.id, "bodies": self.outboxes.get(reader)});
+        let key = format!("{}>{reader}", node.id);
+        Self::call(node, json!({"type": "write", "key": key, "value": value}));
+    }
+
+    fn push(&mut self, reader: &str, client: &str, body: &Value) {
+        let outbox = self.outboxes.entry(reader.to_owned()).or_default();
+        outbox.insert(client.to_owned(), body.clone());
+        self.changed.insert(reader.to_owned());
+    }
+
+    fn on_poll(&mut self, node: &mut Node, value: &Value) {
+        let writer = value["writer"].as_str().unwrap_or_default();
+        for (client, body) in value["bodies"].as_object().into_iter().flatten() {
+            let is_answered = |request: &Value| request["msg_id"] == body["in_reply_to"];
+            if primary(node) == node.id {
+                self.sessions.execute(node, writer, client, body);
+            } else if let Some(outbox) = self.outboxes.get_mut(writer)
+                && outbox.get(client).is_some_and(is_answered)
+            {
+                outbox.remove(client);
+                self.changed.insert(writer.to_owned());
+                node.send(&Message::new(&node.id, client, body));
+            }
+        }
+    }
+}
+
+impl Behavior for UseService {
+    fn on_input(&mut self, node: &mut Node, message: Message) {
+        self.next_poll_ms.get_or_insert(node.now_ms + POLL_MS);
+        if is_for_primary(node, &message) {
+            self.push(primary(node), message.src(), message.body());
+        } else if message.body()["in_reply_to"] == Self::MSG_ID {
+            self.on_poll(node, &message.body()["value"]);
+        } else {
+            deliver_alone(node, message);
+        }
+    }
+
+    fn on_output(&mut self, node: &mut Node, message: Message) {
+        if let Some(origin) = self.sessions.route(node, &message).map(str::to_owned) {
+            self.push(&origin, message.dest(), message.body());
+        }
+    }
+
+    fn deadline_ms(&self) -> Option<u64> {
+        self.next_poll_ms
+    }
+
+    fn on_timer(&mut self, node: &mut Node) {
+        self.next_poll_ms = Some(node.now_ms + POLL_MS);
+        for reader in std::mem::take(&mut self.changed) {
+            self.publish(node, &reader);
+        }
+        let is_primary = primary(node) == node.id;
+        for peer in node.ids.clone() {
+            let is_waiting = self.outboxes.get(&peer).is_some_and(|all| !all.is_empty());
+            if node.is_peer(&peer) && (is_primary || is_waiting) {
+                let key = format!("{peer}>{}", node.id);
+                Self::call(node, json!({"type": "read", "key": key}));
+            }
+        }
+    }
+}

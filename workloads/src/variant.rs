@@ -1,0 +1,159 @@
+//! The catalogue of variants that `check-suite` derives from a correct program, and the
+//! `[variant.NAME]` tables in which a suite or workload file records exceptions.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::options::unknown;
+use crate::toml_file::{TomlFile, prose};
+
+macro_rules! variants {
+    ($($variant:ident $name:literal $is_correct:literal $doc:literal,)+) => {
+        /// A change to the behavior of a correct program, made at the protocol level.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Variant {
+            $(#[doc = $doc] $variant,)+
+        }
+
+        impl Variant {
+            /// All variants, in the order of reports.
+            pub const ALL: &[Self] = &[$(Self::$variant,)+];
+
+            /// Returns the name used in files, flags and reports.
+            #[must_use]
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $name,)+ }
+            }
+
+            /// Returns true if the variant must keep every point, false if it must lose some.
+            #[must_use]
+            pub fn is_correct(self) -> bool {
+                match self { $(Self::$variant => $is_correct,)+ }
+            }
+
+            /// Returns a one-sentence description.
+            #[must_use]
+            pub fn doc(self) -> &'static str {
+                match self { $(Self::$variant => $doc,)+ }
+            }
+        }
+    };
+}
+
+variants! {
+    RefuseRequests "refuse-requests" false
+        "Refuses three of four updates (of all requests, if the task has no updates).",
+    DropUpdates "drop-updates" false
+        "Acknowledges every third update without applying it.",
+    DropPeerMessages "drop-peer-messages" false
+        "The last node drops every message that it sends to a peer.",
+    StaleReads "stale-reads" false
+        "Answers a repeated read with the old response.",
+    ForgetOnRestart "forget-on-restart" false
+        "Starts in an empty directory after every restart.",
+    SingleNode "single-node" false
+        "Forwards all requests to the first node, which does not replicate.",
+    UseService "use-service" false
+        "Shares one copy of the state through the `lin-kv` service, without peer messages.",
+    SlowPeerMessages "slow-peer-messages" true
+        "Delays every message to a peer.",
+    BatchPeerMessages "batch-peer-messages" true
+        "Collects messages to peers and sends them at intervals.",
+    SlowResponses "slow-responses" true
+        "Delays every response to a client, within the timeout.",
+    SlowStart "slow-start" true
+        "Starts late, within the timeout of `init`.",
+    DuplicatePeerMessages "duplicate-peer-messages" true
+        "Sends every message to a peer twice.",
+    ExtraFields "extra-fields" true
+        "Adds an unknown field to every message to a client or a peer.",
+}
+
+/// The error for a name that is not in the catalogue.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", unknown("variant", .0, Variant::ALL.iter().map(|variant| variant.as_str())))]
+pub struct UnknownVariant(String);
+
+impl FromStr for Variant {
+    type Err = UnknownVariant;
+
+    fn from_str(name: &str) -> Result<Self, UnknownVariant> {
+        let found = Self::ALL.iter().find(|variant| variant.as_str() == name);
+        found.copied().ok_or_else(|| UnknownVariant(name.into()))
+    }
+}
+
+/// The `[variant.NAME]` tables of a file, by the name of a variant or a bug.
+pub type VariantTables = BTreeMap<String, VariantTable>;
+
+/// The task's position on one variant or bug.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct VariantTable {
+    /// The reason why this broken variant may keep every point.
+    allowed: Option<String>,
+    /// The reason why this correct variant may lose points.
+    forbidden: Option<String>,
+    /// The delay of a slow or batching variant in milliseconds, instead of the default.
+    #[schemars(range(min = 1, max = 3_600_000))]
+    pub delay_ms: Option<u64>,
+    /// The items of the suite to which this table applies. The default is all items.
+    #[serde(default)]
+    items: Vec<String>,
+}
+
+impl VariantTable {
+    /// Returns the reason why the variant may have the opposite of its usual result.
+    #[must_use]
+    pub fn exception(&self) -> Option<&str> {
+        self.allowed.as_deref().or(self.forbidden.as_deref())
+    }
+
+    /// Returns true if the table applies to the item with this id.
+    #[must_use]
+    pub fn applies_to(&self, item: &str) -> bool {
+        self.items.is_empty() || self.items.iter().any(|id| id == item)
+    }
+}
+
+/// Validates the tables of a file against the names of its bugs and items.
+pub(crate) fn read(
+    file: &mut TomlFile<'_>,
+    mut tables: VariantTables,
+    bugs: &[&str],
+    items: &[&str],
+) -> VariantTables {
+    for (name, table) in &mut tables {
+        let mut at = file.at(&format!("variant.{name}"));
+        let variant = name.parse::<Variant>().ok();
+        if variant.is_none() && !bugs.contains(&name.as_str()) {
+            let variants = Variant::ALL.iter().map(|variant| variant.as_str());
+            let known = variants.chain(bugs.iter().copied());
+            at.error("", unknown("variant", name, known));
+        }
+        let (kind, key, wrong_key) = match variant.is_some_and(Variant::is_correct) {
+            true => ("correct", "forbidden", "allowed"),
+            false => ("broken", "allowed", "forbidden"),
+        };
+        if at.has(wrong_key) {
+            let error = format!("{name} is a {kind} variant: expected `{key}`, got `{wrong_key}`");
+            at.error(wrong_key, error);
+        }
+        if table.exception().is_some_and(|text| text.trim().is_empty()) {
+            at.error(key, "the reason is empty: say why the task is an exception");
+        }
+        for id in table
+            .items
+            .iter()
+            .filter(|id| !items.contains(&id.as_str()))
+        {
+            at.error("items", unknown("item", id, items.iter().copied()));
+        }
+        for reason in table.allowed.iter_mut().chain(&mut table.forbidden) {
+            *reason = prose(reason).to_owned();
+        }
+    }
+    tables
+}
