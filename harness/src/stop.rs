@@ -1,13 +1,16 @@
 //! Ends runs early: by a request from outside, or by a limit.
 
 use std::fmt;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
+use workloads::RunOptions;
 
-use crate::supervisor::ExitStatus;
+use crate::core::ComputingLimits;
+use crate::supervisor::{ExitStatus, StartError};
 
 /// Limits from the command line.
 #[derive(Debug, Clone, Copy, Default)]
@@ -16,15 +19,21 @@ pub struct Budget {
     pub wall_limit_s: Option<u64>,
     /// Maximum processor time of a node, in seconds.
     pub cpu_limit_s: Option<u64>,
+    /// Whether an earlier run of this grading found the program in an endless loop.
+    pub has_looped: bool,
 }
 
 /// Default limits, in seconds; twice the length of the run is added.
 const WALL_LIMIT_S: f64 = 300.0;
 const CPU_LIMIT_S: f64 = 60.0;
 
-/// Processor time without a system call, while a request waits, after which a node counts as being
-/// in an endless loop; `--cpu-limit` changes it.
-const MAX_COMPUTING: Duration = Duration::from_secs(2);
+/// Lower bound of [`Budget::computing`], for runs with a short timeout.
+const MIN_COMPUTING: Duration = Duration::from_secs(2);
+/// Replaces the limit for requests once the program is known to have an endless loop.
+const COMPUTING_AFTER_LOOP: Duration = Duration::from_millis(300);
+
+/// Time that nodes get to exit after their stdin is closed at the end of a run.
+pub(crate) const EXIT_GRACE: Duration = Duration::from_secs(1);
 
 impl Budget {
     /// Maximum time of a run of this length.
@@ -40,12 +49,22 @@ impl Budget {
         self.cpu_limit_s.map_or_else(default, Duration::from_secs)
     }
 
-    /// Maximum processor time without a system call while a request waits. If `--cpu-limit` is
-    /// given, half of it, because the node's start uses a part.
+    /// Returns the CPU time that a node may spend in long computations without responding. That
+    /// is the timeout of the request, as in real time. If `--cpu-limit` is given, it is half of
+    /// that limit, because the node's start uses a part.
     #[must_use]
-    pub fn computing(self) -> Duration {
-        let half = |limit_s| Duration::from_secs(limit_s) / 2;
-        self.cpu_limit_s.map_or(MAX_COMPUTING, half)
+    pub fn computing(self, options: &RunOptions) -> ComputingLimits {
+        let limit = |timeout_ms| match self.cpu_limit_s {
+            Some(limit_s) => Duration::from_secs(limit_s) / 2,
+            None => Duration::from_millis(timeout_ms).max(MIN_COMPUTING),
+        };
+        ComputingLimits {
+            init: limit(options.init_timeout),
+            request: match self.has_looped && self.cpu_limit_s.is_none() {
+                true => COMPUTING_AFTER_LOOP,
+                false => limit(options.timeout),
+            },
+        }
     }
 }
 
@@ -56,7 +75,12 @@ pub enum Cause {
     Request(Arc<str>),
     /// A limit was reached.
     Limit(String),
+    /// The harness or the machine failed, so the run says nothing about the program.
+    Machine(String),
 }
+
+/// A file system with less free space than this counts as full.
+const MIN_FREE_BYTES: u128 = 64 << 10;
 
 impl Cause {
     /// The limit of processor time, if it ended this program; otherwise `None`.
@@ -64,6 +88,25 @@ impl Cause {
     pub fn of_exit(name: &str, status: ExitStatus) -> Option<Self> {
         let is_limit = matches!(status, ExitStatus::Spent(_));
         is_limit.then(|| Self::Limit(format!("{name} ended with {status}")))
+    }
+
+    /// Returns the failure of the machine, if that is why a program could not be started.
+    #[must_use]
+    pub fn of_start(error: &StartError) -> Option<Self> {
+        let advice = "Check `ulimit -a` and the free memory, then run it again";
+        matches!(error, StartError::Machine { .. })
+            .then(|| Self::Machine(format!("{error}. {advice}")))
+    }
+
+    /// Returns a failure of the machine if the file system of this directory is full.
+    #[must_use]
+    pub fn of_full_disk(dir: &Path) -> Option<Self> {
+        let disk = nix::sys::statvfs::statvfs(dir).ok()?;
+        let free_bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
+        // Some file systems report no sizes or no inode counts.
+        let is_full = disk.blocks() > 0 && free_bytes < MIN_FREE_BYTES
+            || disk.files() > 0 && disk.files_available() == 0;
+        is_full.then(|| Self::Machine(format!("the disk that holds {} is full", dir.display())))
     }
 
     /// Whether the runs that would follow are cancelled as well.
@@ -77,7 +120,7 @@ impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Request(text) => f.write_str(text),
-            Self::Limit(text) => f.write_str(text),
+            Self::Limit(text) | Self::Machine(text) => f.write_str(text),
         }
     }
 }
@@ -149,7 +192,7 @@ mod tests {
         let (sender, requests) = mpsc::channel(1);
         let budget = Budget {
             wall_limit_s: Some(0),
-            cpu_limit_s: None,
+            ..Budget::default()
         };
         let mut stops = Stops::new(requests, budget);
         stops.begin(60.0);
@@ -169,13 +212,19 @@ mod tests {
         let budget = Budget::default();
         assert_eq!(budget.wall_limit(60.0), Duration::from_secs(420));
         assert_eq!(budget.cpu_limit(60.0), Duration::from_secs(180));
-        assert_eq!(budget.computing(), Duration::from_secs(2));
+        let options = RunOptions::default();
+        assert_eq!(budget.computing(&options).init, Duration::from_secs(10));
+        assert_eq!(budget.computing(&options).request, Duration::from_secs(5));
         let given = Budget {
             wall_limit_s: Some(5),
             cpu_limit_s: Some(3),
+            has_looped: false,
         };
         assert_eq!(given.wall_limit(60.0), Duration::from_secs(5));
         assert_eq!(given.cpu_limit(60.0), Duration::from_secs(3));
-        assert_eq!(given.computing(), Duration::from_millis(1500));
+        assert_eq!(
+            given.computing(&options).request,
+            Duration::from_millis(1500)
+        );
     }
 }

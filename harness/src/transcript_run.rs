@@ -26,6 +26,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 use workloads::transcript::{Case, TranscriptResult};
 
+use crate::stop::Cause;
 use crate::supervisor::{Exit, ExitStatus, NodeEventKind, Program, StartError};
 use pacing::Pacing;
 use processes::Processes;
@@ -69,7 +70,7 @@ pub enum Ending {
 /// verdict unknown, not invalid.
 ///
 /// # Errors
-/// If the directory cannot be created.
+/// If the directory cannot be created, or the machine is out of a resource.
 pub async fn run_transcript(
     case: &Case,
     program: &Program,
@@ -102,6 +103,13 @@ pub async fn run_transcript(
         .supervisor
         .stderr_tail(0);
     let mut result = case.judge(&session.record.lines);
+    let failure = match &ending {
+        Ending::NotStarted(error) => Cause::of_start(error),
+        _ => Cause::of_full_disk(dir).filter(|_| result.verdict == Verdict::Invalid),
+    };
+    if let Some(failure) = failure {
+        return Err(io::Error::other(failure.to_string()));
+    }
     let outcome = note::Outcome {
         case,
         ending: &ending,

@@ -137,7 +137,7 @@ problems! {
         "The node did not answer the workload's set-up request (such as topology) in time.",
         "Answer it like any request: type with _ok, and in_reply_to.";
     EndlessLoop = "endless-loop", Progress,
-        "The node computes without a single system call while a request waits. In virtual time the run ends there.",
+        "The node computes for longer than the timeout without responding, while a request waits. In virtual time the run ends there.",
         "Look for a loop whose condition never changes, beginning at what the message leads to. If it needs that long, allow it with --cpu-limit S.";
     InitRefused = "init-refused", Progress,
         "The node answered init, but not with init_ok.",

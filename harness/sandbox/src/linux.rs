@@ -1,6 +1,6 @@
 //! The sandbox of Linux: its layers, put together and tried.
 
-use std::ffi::{CStr, CString};
+use std::ffi::{CStr, CString, OsStr};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
@@ -61,6 +61,13 @@ impl Sandbox {
     #[must_use]
     pub fn confines_files(&self) -> bool {
         self.namespaces.is_some() || self.ruleset.is_some()
+    }
+
+    /// Returns the path of the working directory inside the sandbox, if it has its own mounts.
+    #[must_use]
+    pub fn mount_point(&self) -> Option<&Path> {
+        let directory = Path::new(OsStr::from_bytes(self.directory.as_bytes()));
+        self.namespaces.as_ref().map(|_| directory)
     }
 
     /// Makes a command run in the sandbox. With namespaces the spawned process stays outside: it is

@@ -48,7 +48,7 @@ impl Mounts {
         let points = view.places().map(|(at, _)| {
             (
                 at,
-                if at.is_dir() {
+                if view.source(at).is_dir() {
                     Step::Directory
                 } else {
                     Step::File
@@ -73,7 +73,7 @@ impl Mounts {
             let read_only = |from| vec![Step::Bind(from), Step::ReadOnly { recursively: true }];
             steps.entry(path).or_default().extend(match access {
                 Access::Read | Access::Device => read_only(c_path(path)),
-                Access::Write => vec![Step::Bind(c_path(path))],
+                Access::Write => vec![Step::Bind(c_path(view.source(path)))],
                 Access::Private => vec![Step::Mount(c"tmpfs", PRIVATE)],
                 Access::Hidden if path.is_dir() => {
                     made.push(path);

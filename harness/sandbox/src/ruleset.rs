@@ -37,7 +37,7 @@ impl Ruleset {
                 .view
                 .places()
                 .filter(move |(_, access)| *access == wanted)
-                .map(|(path, _)| path)
+                .map(|(path, _)| policy.view.source(path))
         };
         let handled = match layers.namespaces {
             true => AccessFs::from_write(abi),

@@ -45,6 +45,8 @@ pub struct View {
     pub(crate) links: BTreeMap<PathBuf, PathBuf>,
     /// Directories on the way to places.
     pub(crate) passages: BTreeSet<PathBuf>,
+    /// The real paths of places that are mounted under another path.
+    sources: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl View {
@@ -95,6 +97,25 @@ impl View {
             });
             self.places.extend(place.map(|place| (place, access)));
         }
+    }
+
+    /// Mounts the directory `source` writable at `at`, which need not exist and must be below a
+    /// hidden or private place. Requires namespaces.
+    ///
+    /// # Errors
+    /// If `source` does not exist, or `at` has a cycle of links.
+    pub fn mount(&mut self, source: &Path, at: &Path) -> std::io::Result<()> {
+        let at = self
+            .resolve(at, MAX_LINKS)
+            .ok_or(std::io::ErrorKind::InvalidInput)?;
+        self.sources.insert(at.clone(), source.canonicalize()?);
+        self.places.insert(at, Access::Write);
+        Ok(())
+    }
+
+    /// Returns the path that a place has outside the sandbox.
+    pub(crate) fn source<'a>(&'a self, place: &'a Path) -> &'a Path {
+        self.sources.get(place).map_or(place, PathBuf::as_path)
     }
 
     /// The canonical path. Notes what is on the way, so that the given one works inside too.

@@ -5,11 +5,13 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use checker::Verdict;
 use clap::Args;
 use glob::Pattern;
 use serde::{Deserialize, Serialize};
 
 use crate::confine::is_within;
+use crate::stop::Cause;
 use crate::supervisor::{
     GoCache, MAX_COPY_BYTES, Program, Unfinished, copy_file, copy_tree, run_to_end,
 };
@@ -35,10 +37,30 @@ pub struct Recipe {
 /// Why a submission has no program.
 #[derive(Debug)]
 pub struct Unusable {
-    /// `no-program` or `build-failed`.
+    /// `no-program`, `build-failed` or `machine-failed`.
     pub cause: &'static str,
     /// The first error.
     pub note: String,
+}
+
+const MACHINE_FAILED: &str = "machine-failed";
+
+impl Unusable {
+    /// Returns the submission's verdict, which is unknown if the machine is to blame.
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        match self.cause {
+            MACHINE_FAILED => Verdict::Unknown,
+            _ => Verdict::Invalid,
+        }
+    }
+}
+
+fn machine_failed(failure: &Cause) -> Unusable {
+    Unusable {
+        cause: MACHINE_FAILED,
+        note: failure.to_string(),
+    }
 }
 
 fn no_program(note: String) -> Unusable {
@@ -98,7 +120,10 @@ impl Recipe {
             false => fs::create_dir_all(copy)
                 .and_then(|()| copy_file(from, &file, MAX_COPY_BYTES).map(drop)),
         };
-        copied.map_err(|error| no_program(format!("it cannot be read: {error}")))?;
+        copied.map_err(|error| match copy.parent().and_then(Cause::of_full_disk) {
+            Some(failure) => machine_failed(&failure),
+            None => no_program(format!("it cannot be read: {error}")),
+        })?;
         match &self.build {
             Some(command) => self.shell(command, copy, copy, "").await,
             None => Ok(()),
@@ -180,6 +205,10 @@ impl Recipe {
             .await
         {
             Ok(Ok(())) => return Ok(()),
+            Ok(Err(Unfinished {
+                machine: Some(failure),
+                ..
+            })) => return Err(machine_failed(&failure)),
             Ok(Err(Unfinished { why, output, .. })) => {
                 let log = fs::read(copy.with_file_name("build.stderr.log")).unwrap_or_default();
                 let all = format!("{}\n{}", String::from_utf8_lossy(&log), output.join("\n"));

@@ -55,9 +55,19 @@ impl<'a> Again<'a> {
             watcher(event);
             progress.take(event);
         };
+        // The new run names the program that runs, in the recorded spelling if that is the same.
+        let mut plan = plan.clone();
+        let here = std::env::current_dir()?;
+        let named = plan
+            .bin
+            .split_first()
+            .map(|(bin, args)| Program::new(bin, args));
+        if named.map(|named| named.anchored(&here)) != Some(self.program.anchored(&here)) {
+            plan.bin = run::program_words(&self.program);
+        }
         let place = Place::At(place.to_owned());
         let stops = &mut self.interrupts.stops;
-        let running = run::run_plan(plan, &self.program, &place, self.clock, &mut both, stops);
+        let running = run::run_plan(&plan, &self.program, &place, self.clock, &mut both, stops);
         Ok(self.runtime.block_on(running)?)
     }
 

@@ -16,7 +16,7 @@ pub(crate) struct LimitFlags {
 
     /// End a run when a node has had this many seconds of processor time. Half of it without a
     /// system call while a request waits is an endless loop. [default: 60 and twice the run's time
-    /// limit; 2 for an endless loop]
+    /// limit; the request's timeout for an endless loop]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
     cpu_limit: Option<u64>,
 
@@ -27,6 +27,7 @@ pub(crate) struct LimitFlags {
 impl LimitFlags {
     /// From now on programs start in the sandbox that was asked for, which hides these directories.
     pub(super) fn confine(&self, hidden: &[std::path::PathBuf]) -> Result<(), Failure> {
+        crate::system::raise_open_file_limit();
         self.sandbox
             .apply(hidden)
             .map_err(|why| Failure::new(results::Exit::Config, why))
@@ -36,6 +37,7 @@ impl LimitFlags {
         Budget {
             wall_limit_s: self.wall_limit,
             cpu_limit_s: self.cpu_limit,
+            has_looped: false,
         }
     }
 }

@@ -13,7 +13,7 @@ use super::Failure;
 use super::again::Again;
 use super::args::ReplayArgs;
 use super::output::Output;
-use crate::replay::{self, Circumstances, Comparison, Recorded, RecordedError};
+use crate::replay::{self, Circumstances, Comparison, Recorded, RecordedError, Retest};
 use crate::run::{VERIFY_CHECK, program_words, quoted};
 use crate::supervisor::Program;
 
@@ -38,25 +38,42 @@ pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, Failure> {
     let comparison = compared(&recorded, &replayed)?;
     let around = circumstances(&recorded, &replayed, &verdict);
     output.print(&replay::report(&comparison, &around))?;
-    if replay::is_same(&comparison, &around) {
-        if args.out.is_none() {
-            // It holds nothing that the recorded run does not.
-            remove_tree(&place)?;
-        }
-        return Ok(Exit::Valid);
+    let is_same = replay::is_same(&comparison, &around);
+    if !is_same {
+        output.say(&format!("\nThe replay is in {}", place.display()));
+    } else if args.out.is_none() {
+        // It holds nothing that the recorded run does not.
+        remove_tree(&place)?;
     }
-    output.say(&format!("\nThe replay is in {}", place.display()));
-    Ok(Exit::Invalid)
+    Ok(match (around.retest, is_same) {
+        (Some(_), _) => Exit::from_verdict(verdict.verdict),
+        (None, true) => Exit::Valid,
+        (None, false) => Exit::Invalid,
+    })
 }
 
 /// The program that was given, or else that of the run: if this user recorded it, or agrees.
+/// Also restores the environment variables of a run that this user recorded.
 pub(super) fn program(
     recorded: &Recorded,
     given: Option<Program>,
     command: &str,
     run: &Path,
 ) -> Result<Program, Failure> {
-    if let Some(program) = given.or_else(|| recorded.is_own().then(|| recorded.program())) {
+    if let Some(there) = recorded.environment.as_ref().filter(|_| recorded.is_own()) {
+        // A given name is looked up in the current `PATH`.
+        let here = std::env::current_dir()?;
+        let given = given.map(|own| {
+            if own.is_bare_name() {
+                own.anchored(&here)
+            } else {
+                own
+            }
+        });
+        crate::confine::restore_environment(&there.variables);
+        return Ok(given.unwrap_or_else(|| recorded.program()));
+    }
+    if let Some(program) = given {
         return Ok(program);
     }
     let words: Vec<String> = program_words(&recorded.program())
@@ -121,8 +138,11 @@ fn circumstances(
 ) -> Circumstances {
     let now = replayed.read_environment().ok().flatten();
     let changes = |(then, now): (&EnvironmentDocument, &EnvironmentDocument)| then.changes_to(now);
+    let both = recorded.environment.as_ref().zip(now.as_ref());
+    let is_changed = both.is_some_and(|(then, now)| then.has_other_program(now));
     Circumstances {
-        changes: recorded.environment.as_ref().zip(now.as_ref()).map(changes),
+        retest: is_changed.then(|| Retest::of(recorded.verdict.as_ref(), verdict)),
+        changes: both.map(changes),
         remarks: remarks(recorded.verdict.as_ref(), verdict),
         // A run that was stopped early was judged by less.
         verdicts: recorded

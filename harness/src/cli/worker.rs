@@ -187,12 +187,12 @@ impl Job {
             }
             Ok(())
         };
-        let prepared = tokio::select! {
+        let prepared: Result<(), Unusable> = tokio::select! {
             prepared = prepare => prepared,
             cause = stops.next() => return Err(Failure::new(Exit::Terminated, cause.to_string())),
         };
         let document = match prepared {
-            Err(Unusable { cause, note }) => ungraded(&suite, Verdict::Invalid, cause, &note),
+            Err(why) => ungraded(&suite, why.verdict(), why.cause, &why.note),
             Ok(()) => {
                 let mut request = subject.request(suite)?;
                 request.dir.clone_from(&self.dir);

@@ -60,13 +60,14 @@ async fn run_step(
     let Err(Unfinished {
         why,
         status,
+        machine,
         output,
     }) = run_to_end(&program, &name, logs, cpu).await
     else {
         return Ok(());
     };
     Err(
-        match status.and_then(|status| Cause::of_exit(&format!("`{command}`"), status)) {
+        match machine.or_else(|| Cause::of_exit(&format!("`{command}`"), status?)) {
             Some(cause) => BuildError::Stopped(cause),
             None => BuildError::Failed(format!(
                 "Building {} with `{command}` failed: {why}.{}",

@@ -30,7 +30,7 @@ const NOT_OF_THE_PROGRAM: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs
 /// What all programs can read.
 static COMMON: LazyLock<View> = LazyLock::new(|| {
     let mut view = View::of_system();
-    let path = env::var_os("PATH").unwrap_or_default();
+    let path = super::variable("PATH").unwrap_or_default();
     for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
         view.set(Access::Read, installation(&dir).into_iter().chain([&*dir]));
     }

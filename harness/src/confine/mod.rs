@@ -19,7 +19,9 @@ use crate::run::quoted;
 use crate::supervisor::Program;
 
 pub(crate) use files::{HANDED_IN, is_within, state_dir};
-pub(crate) use variables::{OWN_DIRECTORY, environment, recorded_environment};
+pub(crate) use variables::{
+    OWN_DIRECTORY, environment, recorded_environment, restore_environment, variable,
+};
 
 const MEMORY_MIB: u32 = 8192;
 
@@ -200,11 +202,16 @@ impl Sandboxes {
         {
             return Err(io::Error::other("its directory is a link to elsewhere"));
         }
-        let directory = dir.as_deref().unwrap_or(own);
-        view.set(Access::Write, [own, directory]);
+        let mut directory = dir.as_deref().unwrap_or(own).to_owned();
+        if self.is_traced && layers.namespaces {
+            directory = crate::drive::mount_point(own);
+            view.mount(own, &directory)?;
+        } else {
+            view.set(Access::Write, [own, &directory]);
+        }
         let policy = Policy {
             view,
-            directory: directory.to_owned(),
+            directory,
             has_network: dir.is_some(),
             is_traced: self.is_traced,
             memory_bytes: u64::from(

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use super::files::user_dir;
 use crate::supervisor::{GoCache, Program};
@@ -30,7 +31,38 @@ const FIXED: [(&str, &str); 2] = [("LANG", "C.UTF-8"), ("PYTHONDONTWRITEBYTECODE
 /// A node's directory, by a path that is the same in every run.
 pub(crate) const OWN_DIRECTORY: &str = "/proc/self/cwd";
 
+/// Recorded in place of the value of a variable that `--env` passes on, which may be a secret.
+const NOT_RECORDED: &str = "(not recorded)";
+/// Prepended to `JAVA_TOOL_OPTIONS` in a sandbox without `/tmp`.
+const JAVA_TMPDIR: &str = "-Djava.io.tmpdir=. ";
+
 type Variables = BTreeMap<String, OsString>;
+
+/// The variables of the run that this process replays.
+static RESTORED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
+
+/// Gives programs the variables of a recorded run instead of those of this process. Must be called
+/// before the first program starts, and only for a trusted run: the variables select code to load
+/// and directories that the sandbox exposes.
+pub(crate) fn restore_environment(recorded: &BTreeMap<String, String>) {
+    RESTORED.get_or_init(|| recorded.clone());
+}
+
+/// Returns a variable from the restored environment if there is one, or else from this process.
+pub(crate) fn variable(name: &str) -> Option<OsString> {
+    match RESTORED.get().map(|all| all.get(name)) {
+        Some(None) => None,
+        Some(Some(value)) if value != NOT_RECORDED => Some(value.into()),
+        _ => env::var_os(name),
+    }
+}
+
+/// Returns the names that `--env` passes on, in this command or in the restored run.
+fn passed() -> impl Iterator<Item = &'static str> {
+    let restored = RESTORED.get().into_iter().flatten();
+    let restored = restored.filter_map(|(name, value)| (value == NOT_RECORDED).then_some(name));
+    super::passed().iter().chain(restored).map(String::as_str)
+}
 
 /// The argument of `--env`.
 pub(super) fn name(text: &str) -> Result<String, String> {
@@ -40,13 +72,12 @@ pub(super) fn name(text: &str) -> Result<String, String> {
     }
 }
 
-fn inherited<'a>(names: impl Iterator<Item = &'a str>) -> Variables {
-    names
-        .filter_map(|name| Some((name.to_owned(), env::var_os(name)?)))
-        .collect()
-}
-
 fn kept() -> Variables {
+    let names = LOCATIONS.split(' ').chain(SETTINGS.split(' '));
+    let inherited = names.filter_map(|name| Some((name.to_owned(), variable(name)?)));
+    if RESTORED.get().is_some() {
+        return inherited.collect();
+    }
     let at_home = AT_HOME.into_iter().filter_map(|(name, dir, mark)| {
         let dir = env::home_dir()?.join(dir);
         dir.join(mark)
@@ -55,7 +86,7 @@ fn kept() -> Variables {
     });
     at_home
         .chain(user_gems().map(|dirs| ("GEM_PATH".to_owned(), dirs)))
-        .chain(inherited(LOCATIONS.split(' ').chain(SETTINGS.split(' '))))
+        .chain(inherited)
         .collect()
 }
 
@@ -121,13 +152,15 @@ pub(crate) fn environment(program: &Program, home: &Path) -> Variables {
     if super::layers().is_some_and(|layers| !layers.namespaces && layers.landlock > 0) {
         // There is no `/tmp`, and Java ignores `TMPDIR`. Options of the user come later, and win.
         let options = all.entry("JAVA_TOOL_OPTIONS".to_owned()).or_default();
-        *options = ["-Djava.io.tmpdir=.".as_ref(), &**options].join(" ".as_ref());
+        if !options.to_string_lossy().starts_with(JAVA_TMPDIR) {
+            *options = [JAVA_TMPDIR.as_ref(), &**options].join("".as_ref());
+        }
     }
     if program.go_cache == GoCache::Reads {
         // Go would write an index of sources as soon as they are two seconds old.
         all.insert("GODEBUG".to_owned(), "goindex=0".into());
     }
-    all.extend(inherited(super::passed().iter().map(String::as_str)));
+    all.extend(passed().filter_map(|name| Some((name.to_owned(), env::var_os(name)?))));
     all.extend(
         program
             .env
@@ -139,8 +172,8 @@ pub(crate) fn environment(program: &Program, home: &Path) -> Variables {
 
 /// The environment for the record of a run, which may be handed on: without the values of `--env`.
 pub(crate) fn recorded_environment(program: &Program) -> BTreeMap<String, String> {
-    let shown = |(name, value): (String, OsString)| match super::passed().contains(&name) {
-        true => (name, "(not recorded)".to_owned()),
+    let shown = |(name, value): (String, OsString)| match passed().any(|passed| passed == name) {
+        true => (name, NOT_RECORDED.to_owned()),
         false => (name, value.to_string_lossy().into_owned()),
     };
     environment(program, OWN_DIRECTORY.as_ref())

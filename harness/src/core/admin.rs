@@ -44,9 +44,11 @@ impl Admin {
         ids.next().filter(|_| ids.next().is_none())
     }
 
-    /// Whether this node has to answer something.
-    pub(super) fn is_waiting_for(&self, node: usize) -> bool {
-        self.pending.values().any(|p| p.node == node)
+    /// Returns whether this incarnation of a node has a request to answer.
+    pub(super) fn is_waiting_for(&self, node: usize, incarnation: u32) -> bool {
+        self.pending
+            .values()
+            .any(|p| p.node == node && p.incarnation == incarnation)
     }
 
     /// The open set-up request of a node in its present life: its number and the answer to it.

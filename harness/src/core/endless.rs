@@ -1,15 +1,50 @@
 //! Endless loops: nodes that compute without a system call while a request waits for an answer.
 
+use std::time::Duration;
+
 use workloads::problem::Problem;
 
 use super::Core;
 use super::recorder::Details;
 
+/// CPU time that a node may spend in long computations without responding.
+#[derive(Debug, Clone, Copy)]
+pub struct ComputingLimits {
+    /// While `init` or a set-up request is waiting.
+    pub init: Duration,
+    /// While a client's request is waiting.
+    pub request: Duration,
+}
+
+/// CPU time that a node has spent without a system call, since the previous report.
+#[derive(Debug, Clone, Copy)]
+pub struct Computation {
+    /// The CPU time.
+    pub time: Duration,
+    /// Whether the node has no other thread and no timer that the loop could be waiting for.
+    pub is_self_contained: bool,
+    /// The limits of this run.
+    pub limits: ComputingLimits,
+}
+
 impl Core<'_> {
-    /// A node has computed for long without a system call. While a request waits this is an endless
-    /// loop, and ends the run: time would pass a little at a time, and nothing would come of it.
-    pub(super) fn node_computing(&mut self, node: usize) {
-        if !self.is_asked(node) {
+    /// Adds a computation to the node's total, and ends the run if that exceeds the limit.
+    pub(super) fn node_computing(&mut self, node: usize, computation: Computation) {
+        // The node may be busy-waiting for a message that a fault delays.
+        let may_wait = !computation.is_self_contained && !self.nemesis.active.is_empty();
+        if may_wait || !self.is_asked(node) {
+            self.nodes[node].computed = Duration::ZERO;
+            return;
+        }
+        self.nodes[node].computed += computation.time;
+        let limit = match self
+            .admin
+            .is_waiting_for(node, self.nodes[node].incarnation)
+        {
+            true => computation.limits.init,
+            false => computation.limits.request,
+        };
+        if self.nodes[node].computed < limit {
             return;
         }
         let id = &self.nodes[node].id;
@@ -19,8 +54,9 @@ impl Core<'_> {
             .map(|message| message.id);
         let since = last.map_or("its start".to_owned(), |id| format!("message {id}"));
         let what = format!(
-            "{id} is in an endless loop since {since}: it computes without a single system call \
-             while a request waits."
+            "{id} is in an endless loop since {since}: it has computed for {} s without \
+             responding, while a request waits.",
+            limit.as_secs_f64()
         );
         let details = Details {
             message: last,
@@ -31,8 +67,10 @@ impl Core<'_> {
     }
 
     /// Whether a client or the harness itself waits for an answer of this node.
-    fn is_asked(&self, node: usize) -> bool {
-        self.admin.is_waiting_for(node) || self.clients.iter().any(|c| c.waits_for(node))
+    pub(crate) fn is_asked(&self, node: usize) -> bool {
+        self.admin
+            .is_waiting_for(node, self.nodes[node].incarnation)
+            || self.clients.iter().any(|c| c.waits_for(node))
     }
 }
 
@@ -43,8 +81,21 @@ mod tests {
     use workloads::random::Seed;
     use workloads::{Event, RunOptions, workload_by_name};
 
+    use super::{Computation, ComputingLimits, Duration};
     use crate::core::{Core, HostLimits, Input, Output};
     use crate::plan::Plan;
+
+    fn computing(seconds: u64) -> Input<'static> {
+        let computation = Computation {
+            time: Duration::from_secs(seconds),
+            is_self_contained: true,
+            limits: ComputingLimits {
+                init: Duration::from_secs(10),
+                request: Duration::from_secs(5),
+            },
+        };
+        Input::Computing(0, computation)
+    }
 
     #[test]
     fn who_computes_while_a_request_waits_is_in_an_endless_loop_and_others_are_not() {
@@ -64,9 +115,10 @@ mod tests {
         let mut out = Vec::new();
         core.begin(&mut out);
         core.step(0, Input::Started(0), &mut out);
+        core.step(0, computing(9), &mut out);
         let init_ok = br#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
         core.step(1, Input::Line(0, init_ok), &mut out);
-        core.step(2, Input::Computing(0), &mut out);
+        core.step(2, computing(60), &mut out);
         assert!(
             !out.iter().any(|o| matches!(o, Output::Done)),
             "nobody waits"
@@ -76,7 +128,12 @@ mod tests {
             let next_ns = core.next_deadline_ns().expect("a request to come");
             core.step(next_ns, Input::Tick, &mut out);
         }
-        core.step(0, Input::Computing(0), &mut out);
+        core.step(0, computing(4), &mut out);
+        assert!(
+            !matches!(out.last(), Some(Output::Done)),
+            "within the limit"
+        );
+        core.step(0, computing(1), &mut out);
         let told = out.iter().find_map(|output| match output {
             Output::Event(Event::Node(event)) => match &event.kind {
                 NodeEventKind::Problem(problem) => Some(problem),

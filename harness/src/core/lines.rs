@@ -1,6 +1,7 @@
 //! Lines that nodes write: parsed once, addressed, and everything that can be wrong with them.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use protocol::{BodyHead, Envelope, EnvelopeError, RawValue, Service};
 use serde_json::Number;
@@ -74,7 +75,11 @@ impl Core<'_> {
         if *envelope.src != *self.nodes[from].id {
             self.foreign_source(from, envelope);
         }
-        match self.address(&envelope.dest) {
+        let receiver = self.address(&envelope.dest);
+        if matches!(receiver, Address::Client(_) | Address::Admin) {
+            self.nodes[from].computed = Duration::ZERO;
+        }
+        match receiver {
             Address::Node(to) => {
                 let message = self.recorder.message(&src, &dest, body, from != to);
                 self.record_send(from, &message);

@@ -9,6 +9,7 @@
 //! - `clients`: one outstanding request each, time-outs, answers.
 //! - `router`: one queue per directed link, latency, and what faults do to messages.
 //! - `services`: `lin-kv` and the others, which nodes can ask.
+//! - `service_memory`: the memory budget of services.
 //! - `links`: the table of links, and the faults that are active on them.
 //! - `nemesis`: begins and ends the planned faults.
 //! - `phases`: boot, main, recovery, final reads.
@@ -28,6 +29,7 @@ mod nodes;
 mod phases;
 mod recorder;
 mod router;
+mod service_memory;
 mod services;
 mod spelling;
 mod storm;
@@ -40,6 +42,7 @@ use workloads::{Event, Generator, Setup, Workload};
 use crate::plan::{ClockChange, Plan};
 use crate::supervisor::Language;
 use clients::Client;
+pub use endless::{Computation, ComputingLimits};
 use nemesis::Nemesis;
 use nodes::Node;
 use phases::Phase;
@@ -71,8 +74,8 @@ pub enum Input<'a> {
     Exited(usize, String, Option<String>),
     /// A line could not be handed to a node because it does not read.
     NotReading(usize),
-    /// A node has computed for long, and still does, without a single system call.
-    Computing(usize),
+    /// A node has spent CPU time without a single system call.
+    Computing(usize, Computation),
     /// Nothing but time has passed.
     Tick,
     /// The run shall end now, for this reason. Pending operations are indeterminate.
@@ -122,6 +125,8 @@ pub struct Judged {
     pub judgement: Judgement,
     /// When the first violation ended the run, if it should.
     pub violated_ns: Option<TimeNs>,
+    /// The limit that ended the run early, if one of the core's own did.
+    pub limit: Option<String>,
 }
 
 /// The state machine.
@@ -222,6 +227,12 @@ impl<'a> Core<'a> {
         (self.phase.word(), self.now_ns)
     }
 
+    /// Returns whether a node's behaviour ended the run early.
+    #[must_use]
+    pub fn was_aborted(&self) -> bool {
+        self.over.is_some()
+    }
+
     fn take(&mut self, input: Input<'_>) {
         match input {
             Input::Started(node) => self.node_started(node),
@@ -231,7 +242,7 @@ impl<'a> Core<'a> {
             Input::HalfLine(node, half) => self.half_line(node, half),
             Input::Exited(node, how, error) => self.node_exited(node, &how, error.as_deref()),
             Input::NotReading(node) => self.node_not_reading(node),
-            Input::Computing(node) => self.node_computing(node),
+            Input::Computing(node, computation) => self.node_computing(node, computation),
             Input::Tick => {}
             Input::Interrupt(reason) => {
                 self.checks.interrupted();
@@ -279,6 +290,7 @@ impl<'a> Core<'a> {
         Judged {
             judgement: self.checks.finish(),
             violated_ns: self.violated_ns,
+            limit: self.services.memory.exceeded(),
         }
     }
 }

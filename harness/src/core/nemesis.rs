@@ -11,7 +11,7 @@ use crate::plan::{ClockChange, FaultAction};
 /// Which planned faults are active, by index.
 #[derive(Debug, Default)]
 pub(super) struct Nemesis {
-    active: BTreeSet<usize>,
+    pub(super) active: BTreeSet<usize>,
 }
 
 impl Core<'_> {

@@ -4,6 +4,7 @@
 //! that cannot be started or does not answer is left out and the run goes on without it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use protocol::{BodyHead, Request, init_request};
 use workloads::event::{MessageStep, NodeEventKind};
@@ -29,6 +30,8 @@ pub(super) struct Node {
     pub(super) said: Option<String>,
     /// The last message that it was given.
     pub(super) last_message: Option<Message>,
+    /// CPU time in long computations while a request was waiting, since its last response.
+    pub(super) computed: Duration,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,6 +68,7 @@ impl Node {
             held_bytes: 0,
             said: None,
             last_message: None,
+            computed: Duration::ZERO,
         }
     }
 
@@ -171,6 +175,7 @@ impl Core<'_> {
         self.nodes[node].state = State::Starting;
         self.nodes[node].incarnation += 1;
         self.nodes[node].said = None;
+        self.nodes[node].computed = Duration::ZERO;
         self.nodes[node].last_message = None;
         let incarnation = self.nodes[node].incarnation;
         self.record_node(node, NodeEventKind::Starting(incarnation));

@@ -12,11 +12,13 @@ use super::Core;
 use super::lines::{Address, quote};
 use super::phases::Phase;
 use super::recorder::{Details, Message};
+use super::service_memory::ServiceMemory;
 use crate::plan::Plan;
 
 /// The services of a run.
 pub(super) struct Hosted {
     services: Services,
+    pub(super) memory: ServiceMemory,
     failures: Stream,
     /// The addresses of those that were asked, by position in [`Service::ALL`].
     asked: [Option<Arc<str>>; 4],
@@ -42,11 +44,13 @@ const MISHAPS: [Mishap; 5] = [
 
 /// Why a message is dropped.
 const FAILED: &str = "the service failed";
+const OUT_OF_MEMORY: &str = "the services reached their memory limit";
 
 impl Hosted {
     pub(super) fn new(plan: &Plan) -> Self {
         Self {
             services: Services::new(plan.seed.stream("services").bits()),
+            memory: ServiceMemory::new(plan.node_ids.len()),
             failures: plan.seed.stream("services/failures"),
             asked: Default::default(),
         }
@@ -105,6 +109,15 @@ impl Core<'_> {
         let mishap = mishap.filter(|_| matches!(self.phase, Phase::Main { .. }));
         if mishap == Some(Mishap::RequestLost) {
             return self.record_drop(request, FAILED);
+        }
+        if !self
+            .services
+            .memory
+            .try_reserve(service, &request.src, &request.body)
+        {
+            self.checks.interrupted();
+            self.over = Some(OUT_OF_MEMORY);
+            return self.record_drop(request, OUT_OF_MEMORY);
         }
         self.record_message(MessageStep::Deliver, request, None);
         let ServiceReply { body, newest } = self.services.reply(service, request, mishap);

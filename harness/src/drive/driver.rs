@@ -62,6 +62,16 @@ impl<'a, H: Hosts> Driver<'a, H> {
         self.core.next_deadline_ns()
     }
 
+    /// Returns whether a request is waiting for this node.
+    pub(super) fn is_asked(&self, node: usize) -> bool {
+        self.core.is_asked(node)
+    }
+
+    /// Returns whether a node's behaviour ended the run early, such as an endless loop or a storm.
+    pub(super) fn was_aborted(&self) -> bool {
+        self.core.was_aborted()
+    }
+
     /// Hands an input to the core.
     pub(super) fn step(&mut self, input: Input<'_>) {
         self.core.step(self.now_ns, input, &mut self.out);

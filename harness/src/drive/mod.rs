@@ -17,4 +17,4 @@ pub(crate) mod virtual_time;
 mod work_place;
 
 pub(crate) use stop::Stop;
-pub(crate) use work_place::{WorkPlace, work_root};
+pub(crate) use work_place::{WorkPlace, mount_point, work_root};

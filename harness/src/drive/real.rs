@@ -12,9 +12,10 @@ use super::Stop;
 use super::driver::{Driver, Hosts};
 use crate::core::{Core, HostLimits, Input, Judged, TimeNs};
 use crate::plan::{ClockChange, Plan};
-use crate::stop::Cause;
+use crate::stop::{Cause, EXIT_GRACE};
 use crate::supervisor::{
-    End, Exit, ExitStatus, Limits, NodeEvent, NodeEventKind, Program, Supervisor, Undelivered,
+    End, Exit, ExitStatus, Lifecycle, Limits, NodeEvent, NodeEventKind, Program, Supervisor,
+    Undelivered,
 };
 
 /// Capacity of the channel from the supervisor to the core, in events.
@@ -88,8 +89,14 @@ pub(crate) async fn run(
             }
         }
     }
-    let (processes, judged) = driver.finish();
-    Ok((processes.finish().await, judged))
+    let is_graceful = stop.cause.is_none() && !driver.was_aborted();
+    let (mut processes, judged) = driver.finish();
+    let reports = processes.reports();
+    if is_graceful {
+        let _expired = tokio::time::timeout(EXIT_GRACE, processes.close_stdin(&mut events)).await;
+    }
+    processes.supervisor.shutdown().await;
+    Ok((reports, judged))
 }
 
 /// Time since the run began.
@@ -150,12 +157,13 @@ impl Driver<'_, Processes<'_>> {
 }
 
 impl Processes<'_> {
-    /// Whether a node ended because it had had its processor time.
+    /// Returns why this event ends the run: a node's CPU limit, or a failure of the machine.
     fn limit_met(&self, event: &NodeEvent) -> Option<Cause> {
-        let NodeEventKind::Exited(exit) = event.kind else {
-            return None;
-        };
-        Cause::of_exit(&self.ids[event.node], exit.status)
+        match &event.kind {
+            NodeEventKind::Exited(exit) => Cause::of_exit(&self.ids[event.node], exit.status),
+            NodeEventKind::StartFailed(error) => Cause::of_start(error),
+            _ => None,
+        }
     }
 
     fn exited(&mut self, node: usize, exit: Exit) -> End {
@@ -163,8 +171,22 @@ impl Processes<'_> {
         End::of(exit.status, &self.supervisor.stderr_tail(node))
     }
 
-    async fn finish(mut self) -> Vec<NodeReport> {
-        self.supervisor.shutdown().await;
+    /// Closes every node's stdin, and discards events until all nodes have exited.
+    async fn close_stdin(&mut self, events: &mut mpsc::Receiver<NodeEvent>) {
+        let nodes = 0..self.nodes.len();
+        for node in nodes.clone() {
+            self.supervisor.resume(node);
+            self.supervisor.close_stdin(node);
+        }
+        let is_running = |node| {
+            self.supervisor
+                .lifecycle(node)
+                .is_some_and(Lifecycle::takes_input)
+        };
+        while nodes.clone().any(is_running) && events.recv().await.is_some() {}
+    }
+
+    fn reports(&self) -> Vec<NodeReport> {
         let report = |(node, state): (usize, &NodeState)| NodeReport {
             exit: state
                 .exit

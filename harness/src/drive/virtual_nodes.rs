@@ -8,15 +8,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use vtime::{Command, World};
+use vtime::{Command, What, World};
 
 use super::driver::Hosts;
 use super::real::{NodeReport, exit_of};
 use super::work_place::WorkPlace;
 use crate::confine::{OWN_DIRECTORY, Sandboxes, environment};
 use crate::core::TimeNs;
-use crate::plan::ClockChange;
-use crate::stop::Cause;
+use crate::plan::{ClockChange, Plan};
+use crate::stop::{Cause, EXIT_GRACE};
 use crate::supervisor::{
     End, ExitStatus, Limits, LineSplitter, Piece, Program, StartError, StderrLog,
 };
@@ -64,9 +64,10 @@ impl Nodes {
         mut world: World,
         program: &Program,
         nodes_dir: &Path,
-        ids: &[String],
+        plan: &Plan,
         cpu_limit: Duration,
     ) -> io::Result<Self> {
+        let ids = &plan.node_ids;
         let program = program.anchored(&std::env::current_dir()?);
         let limits = Limits {
             cpu: cpu_limit,
@@ -86,14 +87,14 @@ impl Nodes {
         };
         Ok(Self {
             nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
-            places: WorkPlace::take(nodes_dir, ids)?,
+            places: WorkPlace::take(nodes_dir, plan)?,
             environment: environment(&program, OWN_DIRECTORY.as_ref())
                 .into_iter()
                 .map(|(name, value)| text(&[name.into(), value].join("=".as_ref())))
                 .collect(),
             sandboxes: Sandboxes::new(&program, nodes_dir).traced(world.stand_ins()),
             started: VecDeque::new(),
-            ids: ids.to_vec(),
+            ids: ids.clone(),
             looks: 0,
             world,
             limits,
@@ -116,13 +117,18 @@ impl Nodes {
                 .of(self.places.directory(node))
                 .map_err(|error| StartError::diagnose(&self.program, &error))?,
         };
-        self.world.start(node, &command).map_err(|error| {
-            let os = match &error {
-                vtime::Error::Start { errno, .. } => io::Error::from_raw_os_error(*errno),
-                vtime::Error::Unavailable { .. } => io::Error::other(error.to_string()),
-            };
-            StartError::diagnose(&self.program, &os)
-        })
+        self.world
+            .start(node, &command)
+            .map_err(|error| match error {
+                vtime::Error::Start { errno, .. } => {
+                    StartError::diagnose(&self.program, &io::Error::from_raw_os_error(errno))
+                }
+                vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => {
+                    StartError::Machine {
+                        reason: error.to_string(),
+                    }
+                }
+            })
     }
 
     pub(super) fn count(&self) -> usize {
@@ -176,19 +182,29 @@ impl Nodes {
         End::of(status, &self.nodes[node].stderr.tail())
     }
 
-    /// Ends all processes.
-    pub(super) fn finish(mut self) -> VirtualRun {
-        for node in 0..self.nodes.len() {
-            self.world.kill(node);
-        }
-        let report = |node: Node| NodeReport {
+    /// Ends all processes, after a grace period if `is_graceful`. The reports describe the nodes
+    /// as they were before it.
+    pub(super) fn finish(mut self, is_graceful: bool) -> VirtualRun {
+        let report = |node: &Node| NodeReport {
             exit: node.exit.map(exit_of),
             starts: node.starts,
             stderr_tail: node.stderr.tail(),
             stderr_truncated: node.stderr.truncated(),
         };
+        let reports = self.nodes.iter().map(report).collect();
+        if is_graceful {
+            self.world.shut_down(EXIT_GRACE, |event| {
+                if let What::Stderr(bytes) = event.what {
+                    self.nodes[event.node].stderr.mark(event.time_ns);
+                    self.nodes[event.node].stderr.append(&bytes);
+                }
+            });
+        }
+        for node in 0..self.nodes.len() {
+            self.world.kill(node);
+        }
         VirtualRun {
-            nodes: self.nodes.into_iter().map(report).collect(),
+            nodes: reports,
             world: self.world,
             places: self.places,
         }

@@ -12,9 +12,11 @@ use workloads::{Event, Workload};
 use super::Stop;
 use super::driver::Driver;
 use super::virtual_nodes::{Nodes, VirtualRun};
-use crate::core::{Core, HostLimits, Input, Judged, LINES_PER_VIRTUAL_SECOND};
+use crate::core::{
+    Computation, ComputingLimits, Core, HostLimits, Input, Judged, LINES_PER_VIRTUAL_SECOND,
+};
 use crate::plan::Plan;
-use crate::stop::Budget;
+use crate::stop::Cause;
 use crate::supervisor::{End, ExitStatus, Piece, Program};
 
 /// Runs a plan with this program in this world. Every event goes to the sink as it happens; a
@@ -38,19 +40,23 @@ pub(crate) async fn run(
         lines_per_second: Some(LINES_PER_VIRTUAL_SECOND),
     };
     let cpu_limit = stop.stops.budget.cpu_limit(plan.options.time_limit);
-    let nodes = Nodes::new(world, program, nodes_dir, &plan.node_ids, cpu_limit)?;
+    let nodes = Nodes::new(world, program, nodes_dir, plan, cpu_limit)?;
     let mut driver = Driver::begin(Core::new(plan, workload, limits), nodes, sink);
-    driver.run(stop).await;
+    let computing = stop.stops.budget.computing(&plan.options);
+    driver.run(stop, computing).await;
+    let is_graceful = stop.cause.is_none() && !driver.was_aborted();
     let (nodes, judged) = driver.finish();
-    Ok((nodes.finish(), judged))
+    Ok((nodes.finish(is_graceful), judged))
 }
 
 impl Driver<'_, Nodes> {
-    async fn run(&mut self, stop: &mut Stop<'_>) {
+    async fn run(&mut self, stop: &mut Stop<'_>, limits: ComputingLimits) {
         while !self.is_done {
-            self.run_a_stretch();
+            if let Err(failure) = self.run_a_stretch() {
+                self.step(Input::Interrupt(stop.remember(failure)));
+            }
             if !self.is_done {
-                self.look_for_loops(stop.stops.budget);
+                self.look_for_loops(limits);
             }
             if !self.is_done
                 && let Some(reason) = self.reason_to_stop(stop).await
@@ -60,12 +66,16 @@ impl Driver<'_, Nodes> {
         }
     }
 
-    fn run_a_stretch(&mut self) {
+    /// Fails if the machine is out of a resource.
+    fn run_a_stretch(&mut self) -> Result<(), Cause> {
         let (stretch, mut events) = (Stretch::begin(), Vec::new());
         while !self.is_done && !stretch.is_over() {
-            self.tell_of_starts();
+            self.tell_of_starts()?;
             self.hosts.hear_all();
             let progress = self.hosts.world.run(&mut events);
+            if let Some(error) = self.hosts.world.resource_error() {
+                return Err(Cause::Machine(format!("tracing the nodes failed: {error}")));
+            }
             if events.is_empty() && progress == Progress::Unfinished {
                 continue;
             }
@@ -80,6 +90,7 @@ impl Driver<'_, Nodes> {
                 self.hosts.world.advance_to(self.now_ns);
             }
         }
+        Ok(())
     }
 
     /// Why the run must stop now, if it must: a signal such as Ctrl-C, the limit of wall-clock
@@ -92,10 +103,18 @@ impl Driver<'_, Nodes> {
         Some(stop.remember(cause))
     }
 
-    fn look_for_loops(&mut self, budget: Budget) {
+    fn look_for_loops(&mut self, limits: ComputingLimits) {
         for node in 0..self.hosts.count() {
-            if self.hosts.world.computing_time(node) >= budget.computing() {
-                self.step(Input::Computing(node));
+            let is_asked = self.is_asked(node);
+            self.hosts.world.set_awaited(node, is_asked);
+            let time = self.hosts.world.take_computing_time(node);
+            if !time.is_zero() {
+                let computation = Computation {
+                    time,
+                    is_self_contained: self.hosts.world.is_self_contained(node),
+                    limits,
+                };
+                self.step(Input::Computing(node, computation));
             }
         }
     }
@@ -112,16 +131,18 @@ impl Driver<'_, Nodes> {
         }
     }
 
-    fn tell_of_starts(&mut self) {
+    fn tell_of_starts(&mut self) -> Result<(), Cause> {
         while let Some((node, started)) = self.hosts.started.pop_front() {
             match started {
                 Ok(()) => self.step(Input::Started(node)),
                 Err(error) => {
+                    Cause::of_start(&error).map_or(Ok(()), Err)?;
                     let hint = error.hint().unwrap_or_default();
                     self.step(Input::StartFailed(node, error.to_string(), hint));
                 }
             }
         }
+        Ok(())
     }
 
     fn node_event(&mut self, event: WorldEvent) {

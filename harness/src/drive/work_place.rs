@@ -1,8 +1,11 @@
 //! Where nodes run in virtual time: directories whose path is the same from run to run, because a
 //! node may show it.
 //!
-//! They are `/tmp/splitbrain-USER/SLOT/NODE`, in the first slot that no other run has. While a run
+//! They are `/tmp/splitbrain-USER/SLOT/NODE`, in a slot that no other run has. While a run
 //! lasts, its directory has links to them; afterwards it has the directories themselves.
+//!
+//! A sandbox with namespaces hides the slot number ([`mount_point`]). For other sandboxes, a run
+//! prefers a slot that depends on its plan, so that unrelated runs rarely displace it.
 
 use std::fs::{self, File};
 use std::io;
@@ -11,6 +14,8 @@ use std::path::{Path, PathBuf};
 
 use nix::fcntl::{Flock, FlockArg};
 use results::run_dir::{make_ours, remove_tree};
+
+use crate::plan::Plan;
 
 /// More runs at a time than any machine has.
 const SLOTS: u32 = 100;
@@ -25,12 +30,19 @@ pub(crate) struct WorkPlace {
 
 impl WorkPlace {
     /// Takes a slot, and makes an empty directory for each node.
-    pub(crate) fn take(nodes_dir: &Path, ids: &[String]) -> io::Result<Self> {
-        Self::take_below(&root()?, nodes_dir, ids)
+    pub(crate) fn take(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
+        let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
+        let preferred = hash.as_bytes()[0].into();
+        Self::take_below(&root()?, preferred, nodes_dir, &plan.node_ids)
     }
 
-    fn take_below(root: &Path, nodes_dir: &Path, ids: &[String]) -> io::Result<Self> {
-        let (slot, lock) = free_slot(root)?;
+    fn take_below(
+        root: &Path,
+        preferred: u32,
+        nodes_dir: &Path,
+        ids: &[String],
+    ) -> io::Result<Self> {
+        let (slot, lock) = free_slot(root, preferred)?;
         fs::create_dir_all(nodes_dir)?;
         let mut nodes = Vec::new();
         for id in ids {
@@ -82,6 +94,14 @@ pub(crate) fn work_root() -> PathBuf {
     format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
 }
 
+/// Returns the path of a node's directory in a sandbox with namespaces. It is the same for all
+/// slots.
+pub(crate) fn mount_point(directory: &Path) -> PathBuf {
+    work_root()
+        .join("00")
+        .join(directory.file_name().unwrap_or_default())
+}
+
 /// A directory of this user alone.
 fn root() -> io::Result<PathBuf> {
     let user = nix::unistd::getuid();
@@ -99,8 +119,8 @@ fn root() -> io::Result<PathBuf> {
     }
 }
 
-fn free_slot(root: &Path) -> io::Result<(PathBuf, Flock<File>)> {
-    for number in 0..SLOTS {
+fn free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
+    for number in (0..SLOTS).map(|step| (preferred + step) % SLOTS) {
         let slot = root.join(format!("{number:02}"));
         let lock = File::create(slot.with_extension("lock"))?;
         if let Ok(lock) = Flock::lock(lock, FlockArg::LockExclusiveNonblock)
@@ -165,7 +185,7 @@ mod tests {
     fn two_runs_at_a_time_have_two_places_and_one_after_the_other_the_same() {
         let temp = tempfile::tempdir().expect("a directory");
         let take = |run: &str| {
-            let place = WorkPlace::take_below(temp.path(), &temp.path().join(run), &ids());
+            let place = WorkPlace::take_below(temp.path(), 0, &temp.path().join(run), &ids());
             place.expect("a place")
         };
         let (first, second) = (take("a"), take("b"));
@@ -179,7 +199,7 @@ mod tests {
     fn what_a_node_wrote_is_reachable_at_any_time() {
         let temp = tempfile::tempdir().expect("a directory");
         let run = temp.path().join("run");
-        let place = WorkPlace::take_below(temp.path(), &run, &ids()).expect("a place");
+        let place = WorkPlace::take_below(temp.path(), 0, &run, &ids()).expect("a place");
         fs::write(place.directory(0).join("log"), "text").expect("written");
         let read = || fs::read_to_string(run.join("n0/log")).expect("readable");
         assert_eq!(read(), "text");
@@ -198,7 +218,7 @@ mod tests {
         let temp = tempfile::tempdir().expect("a directory");
         fs::create_dir_all(temp.path().join("00/n0/old")).expect("left over");
         let run = temp.path().join("run");
-        let place = WorkPlace::take_below(temp.path(), &run, &ids()).expect("a place");
+        let place = WorkPlace::take_below(temp.path(), 0, &run, &ids()).expect("a place");
         assert_eq!(
             fs::read_dir(place.directory(0)).expect("readable").count(),
             0

@@ -46,7 +46,7 @@ pub fn of_real_run(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
 
 /// Name and version of the virtual clock. The version changes when the same seed and program no
 /// longer give the same bytes.
-const VIRTUAL_CLOCK: &str = "vtime/2";
+const VIRTUAL_CLOCK: &str = "vtime/3";
 
 /// Fingerprint of a run in virtual time. Nodes get a small environment, and directories with
 /// constant paths.
@@ -79,7 +79,7 @@ pub fn observe(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
         rights: machine::rights(),
         directory: nodes.directory.to_string_lossy().into_owned(),
         program: files::files_of(&program.anchored(nodes.directory)),
-        seal: crate::replay::seal(program),
+        seal: crate::replay::seal(program, nodes.variables),
         variables: nodes.variables.clone(),
         nodes_dir: nodes
             .nodes_dir

@@ -20,6 +20,7 @@ use results::document::{GradeDocument, ItemResult};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
 use workloads::Event;
+use workloads::problem::Problem;
 use workloads::random::Seed;
 use workloads::scenario::Scenario;
 use workloads::suite::{ClusterItem, Item, ItemKind, RunItem, Suite};
@@ -165,6 +166,8 @@ struct Grader<'a> {
     watcher: &'a mut dyn GradeWatcher,
     stop: &'a mut Stops,
     interrupted: bool,
+    /// The programs that a run has found in an endless loop.
+    looping: Vec<Program>,
     /// In the order of the suite.
     results: Vec<Option<ItemResult>>,
 }
@@ -180,6 +183,7 @@ impl<'a> Grader<'a> {
             watcher,
             stop,
             interrupted: false,
+            looping: Vec::new(),
             results: request.suite.items.iter().map(|_| None).collect(),
         }
     }
@@ -220,7 +224,7 @@ impl<'a> Grader<'a> {
                         self.interrupted = true;
                         return;
                     }
-                    Cause::Limit(limit) => {
+                    Cause::Limit(limit) | Cause::Machine(limit) => {
                         let undecided = |item| points::undecided(item, limit.clone());
                         pair.iter().map(|(_, item, _)| undecided(item)).collect()
                     }
@@ -289,10 +293,15 @@ impl<'a> Grader<'a> {
                 clock: self.request.clock,
             };
             let watcher = &mut *self.watcher;
+            self.stop.budget.has_looped = self.looping.contains(&request.program);
             let done = run(&request, &mut |event| watcher.event(event), self.stop).await;
+            self.stop.budget.has_looped = false;
+            let loops = done.as_ref().is_ok_and(has_endless_loop);
             self.interrupted = done.as_ref().is_ok_and(|document| document.interrupted);
             runs.push(done.map_err(|error| error.to_string()));
-            if self.interrupted {
+            self.looping.extend(loops.then_some(request.program));
+            // After an endless loop, further seeds cost seconds and the item has failed anyway.
+            if self.interrupted || loops {
                 break;
             }
         }
@@ -331,6 +340,11 @@ impl<'a> Grader<'a> {
         self.watcher.ends(&result);
         self.results[index] = Some(result);
     }
+}
+
+fn has_endless_loop(run: &VerdictDocument) -> bool {
+    let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
+    anomalies.any(|anomaly| anomaly.kind == Problem::EndlessLoop.def().name)
 }
 
 /// Runs a transcript in a directory of its own.

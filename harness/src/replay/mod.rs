@@ -8,12 +8,14 @@
 mod compare;
 mod recorded;
 mod report;
+mod retest;
 mod seal;
 mod story;
 
 pub use compare::{Comparison, Divergence, compare};
 pub use recorded::{Recorded, RecordedError};
 pub use report::{Circumstances, in_a_sentence, is_same, report};
+pub use retest::Retest;
 
 #[cfg(test)]
 mod tests;

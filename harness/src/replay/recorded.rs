@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use results::document::{EnvironmentDocument, TimeMode};
+use results::document::{EnvironmentDocument, FileRole, TimeMode};
 use results::run_dir::{PLAN, RunDirError, SCENARIO};
 use results::{Exit, RunDir, VerdictDocument};
 use workloads::toml_file::FileErrors;
@@ -139,11 +139,19 @@ impl Recorded {
     #[must_use]
     pub fn program(&self) -> Program {
         let mut words = self.plan.bin.iter().cloned();
-        let program = Program {
+        let mut program = Program {
             bin: words.next().unwrap_or_default().into(),
             args: words.collect(),
             ..Default::default()
         };
+        // `PATH` may have changed since the run.
+        let mut files = self.environment.iter().flat_map(|there| &there.program);
+        if let Some(found) = files.find(|file| file.role == FileRole::Program)
+            && program.is_bare_name()
+            && Path::new(&found.path).is_file()
+        {
+            program.bin = found.path.clone().into();
+        }
         let there = self.environment.as_ref().map(|e| Path::new(&e.directory));
         match there.map(|directory| program.anchored(directory)) {
             Some(anchored) if anchored.bin.is_file() => anchored,
@@ -151,14 +159,12 @@ impl Recorded {
         }
     }
 
-    /// Whether this user recorded it, with the program that it names.
+    /// Whether this user recorded it, with the program and the variables that it names.
     #[must_use]
     pub fn is_own(&self) -> bool {
-        let sealed = self
-            .environment
-            .as_ref()
-            .and_then(|there| there.seal.clone());
-        sealed.is_some() && sealed == super::seal(&self.program())
+        self.environment.as_ref().is_some_and(|there| {
+            there.seal.is_some() && there.seal == super::seal(&self.program(), &there.variables)
+        })
     }
 
     /// Whether the run was in real time, so that it does not repeat exactly.

@@ -3,11 +3,14 @@
 use std::fmt::Write;
 
 use super::compare::{Comparison, Divergence};
+use super::retest::Retest;
 use super::story::seconds;
 
 /// What is known of the two runs besides their journals.
 #[derive(Debug, Clone, Default)]
 pub struct Circumstances {
+    /// The outcome for a program that has changed since the run; `None` if it has not.
+    pub retest: Option<Retest>,
     /// Changes of the environment since the run; `None` if the run has no fingerprint.
     pub changes: Option<Vec<String>>,
     /// Observations in the runs that may explain a difference.
@@ -31,13 +34,14 @@ pub fn is_same(comparison: &Comparison, around: &Circumstances) -> bool {
 /// The outcome as a text of several lines.
 #[must_use]
 pub fn report(comparison: &Comparison, around: &Circumstances) -> String {
-    let mut text = match comparison {
+    let mut text = around.retest.map(Retest::headline).unwrap_or_default();
+    text += &match comparison {
         Comparison::Same {
             lines,
             hash,
             cut_off,
         } => same(*lines, hash, *cut_off),
-        Comparison::Different(divergence) => different(divergence),
+        Comparison::Different(divergence) => different(divergence, around.retest.is_some()),
     };
     let same_journal = matches!(comparison, Comparison::Same { .. });
     let same_verdict = around.is_same_verdict();
@@ -105,7 +109,7 @@ fn same(lines: u64, hash: &str, cut_off: bool) -> String {
     format!("The replay is the same: {lines} journal lines, hash {hash}.\n")
 }
 
-fn different(divergence: &Divergence) -> String {
+fn different(divergence: &Divergence, is_expected: bool) -> String {
     let Divergence {
         line,
         time_ns,
@@ -114,8 +118,13 @@ fn different(divergence: &Divergence) -> String {
         about,
         before,
     } = divergence;
+    let surprise = if is_expected {
+        ""
+    } else {
+        "The replay is not the same. "
+    };
     let mut text = format!(
-        "The replay is not the same. The first difference is line {} of the journal, at {}:\n\n",
+        "{surprise}The first difference is line {} of the journal, at {}:\n\n",
         grouped(*line),
         seconds(*time_ns)
     );

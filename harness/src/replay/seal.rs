@@ -1,5 +1,6 @@
 //! The seal of a run: a keyed hash which shows that this user has run its program before.
 
+use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read};
 use std::os::unix::fs::DirBuilderExt;
@@ -9,12 +10,12 @@ use crate::confine::state_dir;
 use crate::run::program_words;
 use crate::supervisor::Program;
 
-/// The seal of a program with its arguments, as they are found from the current directory. There is
-/// none for a user without a state directory.
-pub(crate) fn seal(program: &Program) -> Option<String> {
+/// Returns the seal of a program with its arguments, as they are found from the current directory,
+/// and of its environment variables. There is none for a user without a state directory.
+pub(crate) fn seal(program: &Program, variables: &BTreeMap<String, String>) -> Option<String> {
     let words = program_words(&program.anchored(&std::env::current_dir().ok()?));
     let key = key(&state_dir()?).ok()?.try_into().ok()?;
-    Some(blake3::keyed_hash(&key, &serde_json::to_vec(&words).ok()?).to_string())
+    Some(blake3::keyed_hash(&key, &serde_json::to_vec(&(words, variables)).ok()?).to_string())
 }
 
 /// The user's key, drawn at its first use.

@@ -91,6 +91,7 @@ fn the_first_difference_is_shown_with_what_led_to_it_and_what_changed() {
              abababababab (1240 bytes)"
                 .to_owned(),
         ]),
+        retest: Some(Retest::NewFailure),
         remarks: vec![],
         verdicts: Some((
             "valid: all 4 checks passed".to_owned(),
@@ -107,7 +108,7 @@ fn a_journal_that_goes_on_differs_in_either_direction() {
     let around = Circumstances {
         changes: Some(vec![]),
         remarks: vec!["n1: it spins without system calls".to_owned()],
-        verdicts: None,
+        ..Circumstances::default()
     };
     insta::assert_snapshot!(report(&compared(&short, &long), &around));
     let Comparison::Different(divergence) = compared(&long, &short) else {

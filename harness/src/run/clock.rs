@@ -44,6 +44,7 @@ pub(super) fn choose(clock: Clock, plan: &Plan) -> Result<Chosen, RunError> {
     let settings = Settings {
         seed: plan.seed.stream("entropy").bits(),
         schedule: plan.schedule(),
+        staggers_nodes: true,
         ..Settings::default()
     };
     match World::new(settings, plan.node_ids.len()) {

@@ -37,8 +37,10 @@ pub(super) fn write(
     let Judged {
         judgement,
         violated_ns,
+        limit,
     } = end.judged;
-    let cause = end.cause.as_ref();
+    let limit = limit.map(Cause::Limit);
+    let cause = end.cause.as_ref().or(limit.as_ref());
     let judged = judged(directory, judgement.checks, end.finished, cause);
     let is_whole = judged.is_complete() && judged.error.is_none();
     let replayable = end.trust.level == Level::Exact && is_whole;
@@ -88,6 +90,8 @@ pub(crate) fn judged(
     VerdictDocument {
         schema: VerdictDocument::SCHEMA.to_owned(),
         verdict: match is_whole {
+            // The failure may have caused the violations.
+            _ if matches!(cause, Some(Cause::Machine(_))) => Verdict::Unknown,
             true => verdict,
             false => verdict.max(Verdict::Unknown),
         },
@@ -118,6 +122,7 @@ fn summary(
 ) -> String {
     let judged = VerdictDocument::summarize(checks);
     match (cause, error) {
+        (Some(Cause::Machine(why)), _) => format!("the program could not be tested: {why}"),
         _ if verdict == Verdict::Invalid => judged,
         (Some(cause), _) => format!("the run was stopped before its end: {cause}"),
         (None, Some(error)) => format!("the run could not be recorded: {error}"),

@@ -11,6 +11,7 @@ mod verify;
 use std::path::PathBuf;
 use std::time::Instant;
 
+use checker::Verdict;
 use results::run_dir::{NODES, RunDirError, WORKLOAD};
 use results::{RunDir, VerdictDocument};
 use workloads::random::Seed;
@@ -21,7 +22,7 @@ use crate::core::{HostLimits, Judged};
 use crate::drive::{Stop, WorkPlace, real, simulated, virtual_time};
 use crate::environment;
 use crate::plan::{Plan, PlanError};
-use crate::stop::Stops;
+use crate::stop::{Cause, Stops};
 use crate::supervisor::Program;
 
 pub use clock::Clock;
@@ -173,6 +174,16 @@ pub async fn run_plan(
         trust,
         places,
     } = driven;
+    if cause.is_none()
+        && judged
+            .judgement
+            .checks
+            .iter()
+            .any(|c| c.verdict == Verdict::Invalid)
+    {
+        let moved = places.as_ref().map(|places| places.directory(0));
+        cause = Cause::of_full_disk(moved.unwrap_or(&nodes_dir));
+    }
     let finished = record.finish();
     let wall_s = begun.elapsed().as_secs_f64();
     let end = document::End {

@@ -9,6 +9,7 @@ use results::run_dir::open_regular;
 use tokio::sync::mpsc;
 
 use super::{ExitStatus, Limits, NodeEventKind, Program, StderrLog, Supervisor};
+use crate::stop::Cause;
 
 /// Directories that no program needs.
 const LEFT_OUT: &[&str] = &[".git", "runs"];
@@ -61,6 +62,8 @@ fn copy_within(from: &Path, to: &Path, mut left_bytes: u64) -> io::Result<u64> {
 pub(crate) struct Unfinished {
     pub(crate) why: String,
     pub(crate) status: Option<ExitStatus>,
+    /// The failure of the machine that is to blame, if there is one.
+    pub(crate) machine: Option<Cause>,
     /// The last lines of stdout and of stderr.
     pub(crate) output: Vec<String>,
 }
@@ -76,6 +79,7 @@ pub(crate) async fn run_to_end(
     let failed = |error: io::Error| Unfinished {
         why: error.to_string(),
         status: None,
+        machine: Some(Cause::Machine(error.to_string())),
         output: Vec::new(),
     };
     let limits = Limits {
@@ -92,10 +96,12 @@ pub(crate) async fn run_to_end(
     let supervisor = Supervisor::new(program, logs, &names, limits, sender);
     let mut supervisor = supervisor.map_err(failed)?;
     supervisor.start(0);
+    let mut machine = None;
     let end = async {
         while let Some(event) = events.recv().await {
             match event.kind {
                 NodeEventKind::StartFailed(error) => {
+                    machine = Cause::of_start(&error);
                     let hint = error.hint().map(|hint| format!("; {hint}"));
                     return Err(format!("{error}{}", hint.unwrap_or_default()));
                 }
@@ -122,6 +128,7 @@ pub(crate) async fn run_to_end(
     Err(Unfinished {
         why,
         status: ended.ok(),
+        machine: machine.or_else(|| Cause::of_full_disk(logs)),
         output: [stdout.tail(), supervisor.stderr_tail(0)].concat(),
     })
 }

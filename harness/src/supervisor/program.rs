@@ -109,7 +109,7 @@ impl Program {
 
 /// Looks up a bare name in `PATH`, as a shell does.
 pub(crate) fn find_in_path(name: &Path, here: &Path) -> Option<PathBuf> {
-    let path = env::var_os("PATH")?;
+    let path = crate::confine::variable("PATH")?;
     let candidates = env::split_paths(&path).map(|dir| here.join(dir).join(name));
     candidates
         .into_iter()

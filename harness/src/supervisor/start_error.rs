@@ -1,8 +1,21 @@
 //! Errors of starting a program, with hints for the user.
 
 use super::program::Program;
+use nix::libc::{E2BIG, EACCES, EISDIR, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR};
 use std::io;
 use std::path::PathBuf;
+
+/// The errors of `execve` that the program's file or arguments cause.
+const PROGRAM_ERRNOS: [i32; 8] = [
+    E2BIG,
+    EACCES,
+    EISDIR,
+    ELOOP,
+    ENAMETOOLONG,
+    ENOENT,
+    ENOEXEC,
+    ENOTDIR,
+];
 
 /// Why a process could not be started.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -61,6 +74,12 @@ pub enum StartError {
         /// The directory.
         directory: PathBuf,
     },
+    /// The machine could not provide a process, a pipe or a sandbox. The program is not at fault.
+    #[error("this machine could not start a process: {reason}")]
+    Machine {
+        /// Message of the operating system.
+        reason: String,
+    },
     /// Any other error.
     #[error("cannot start {}: {reason}", file.display())]
     Other {
@@ -106,12 +125,19 @@ impl StartError {
                     .to_owned(),
             ),
             Self::NoAccess { directory } => Some(format!("chmod +x {}", directory.display())),
-            Self::Other { .. } => None,
+            Self::Machine { .. } | Self::Other { .. } => None,
         }
     }
 
     /// Finds the cause after the operating system refused to run `program`.
     pub(crate) fn diagnose(program: &Program, error: &io::Error) -> Self {
+        if error
+            .raw_os_error()
+            .is_some_and(|errno| !PROGRAM_ERRNOS.contains(&errno))
+        {
+            let reason = error.to_string();
+            return Self::Machine { reason };
+        }
         let unknown = Self::Other {
             file: program.bin.clone(),
             reason: error.to_string(),

@@ -47,6 +47,21 @@ impl Process {
     }
 }
 
+/// Raises a low soft limit of open files, as far as the hard limit allows. Each node needs several
+/// descriptors in the harness, and programs inherit the limit.
+pub(crate) fn raise_open_file_limit() {
+    use nix::sys::resource::{Resource, getrlimit, setrlimit};
+    const OPEN_FILES: nix::libc::rlim_t = 4096;
+    if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+        // If it stays too low, the run reports a failure of the machine.
+        let _ = setrlimit(
+            Resource::RLIMIT_NOFILE,
+            soft.max(OPEN_FILES.min(hard)),
+            hard,
+        );
+    }
+}
+
 /// Whether this process ignores a signal.
 #[expect(
     unsafe_code,

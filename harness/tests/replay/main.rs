@@ -107,7 +107,7 @@ fn a_changed_program_is_named_with_the_first_difference() {
     assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
     let text = stdout(&output);
     assert!(
-        text.starts_with("The replay is not the same. The first difference is line "),
+        text.starts_with("The program changed since the run, and the replay now fails.\n"),
         "{text}"
     );
     assert!(

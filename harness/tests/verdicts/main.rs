@@ -4,9 +4,12 @@
 #[path = "../exercises/desk.rs"]
 #[expect(dead_code, reason = "shared with the tests of exercises")]
 mod desk;
+mod limits;
+mod replay;
 mod requirements;
 #[path = "../exact/skip.rs"]
 mod skip;
+mod virtual_time;
 
 /// The directory of the test programs, for use in the command lines of a [`desk::Desk`].
 const PROGRAMS: &str = "$ROOT/harness/tests/verdicts/programs";

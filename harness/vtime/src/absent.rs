@@ -52,13 +52,14 @@ impl World {
     }
 
     unreachable_methods! {
-        fn computing_time(usize) -> Duration;
         fn figures() -> Figures;
+        fn is_self_contained(usize) -> bool;
         fn ledger() -> &Ledger;
         fn level() -> Level;
         fn next_deadline_ns() -> Option<TimeNs>;
         fn now_ns() -> TimeNs;
         fn processor_time(usize) -> Duration;
+        fn resource_error() -> Option<std::io::Error>;
         fn unread_bytes(usize) -> usize;
     }
 
@@ -71,9 +72,12 @@ impl World {
         fn resume(usize);
         fn run(&mut Vec<Event>) -> Progress;
         fn send(usize, &[u8]) -> bool;
+        fn set_awaited(usize, bool);
+        fn shut_down(Duration, impl FnMut(Event));
         fn skew(usize, Skew, TimeNs);
         fn stand_ins() -> Option<PathBuf>;
         fn start(usize, &Command) -> Result<(), Error>;
+        fn take_computing_time(usize) -> Duration;
     }
 }
 

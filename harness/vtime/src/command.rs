@@ -23,6 +23,10 @@ pub struct Settings {
     pub looks_from_inside: bool,
     /// How far a process that never waits may run ahead of the world's clock.
     pub lookahead_ns: TimeNs,
+    /// Starts nodes at least a millisecond apart, and gives each node's clocks a seeded offset
+    /// below a microsecond. Without it, programs that seed a generator from the clock all get the
+    /// same seed.
+    pub staggers_nodes: bool,
 }
 
 impl Default for Settings {
@@ -33,6 +37,7 @@ impl Default for Settings {
             visible_cpus: 1,
             looks_from_inside: false,
             lookahead_ns: 1_000_000,
+            staggers_nodes: false,
         }
     }
 }
@@ -123,9 +128,15 @@ pub enum Error {
     /// The program could not be started.
     #[error("the program cannot be started: {what}")]
     Start {
-        /// The number of the error of `execve` or `chdir`.
+        /// The number of the error of `execve`.
         errno: i32,
         /// What failed.
+        what: String,
+    },
+    /// The machine could not provide a process, a pipe or a sandbox. The program is not at fault.
+    #[error("{what}")]
+    Setup {
+        /// The step that failed, and its error.
         what: String,
     },
 }

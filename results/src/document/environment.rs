@@ -32,7 +32,7 @@ pub struct EnvironmentDocument {
     /// Where the nodes' directories were; absent in virtual time, where it is always the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nodes_dir: Option<String>,
-    /// A keyed hash of the program's words, by which `replay` knows the runs of its user.
+    /// A keyed hash of the program's words and variables, by which `replay` knows the runs of its user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seal: Option<String>,
 }
@@ -93,6 +93,18 @@ impl FileRole {
 impl EnvironmentDocument {
     /// The name of the format.
     pub const SCHEMA: &'static str = "splitbrain/environment/1";
+
+    /// Returns whether the content of the program, or of a file among its arguments, differs.
+    #[must_use]
+    pub fn has_other_program(&self, now: &Self) -> bool {
+        let [was, is] = [self, now].map(|environment| {
+            let files = environment.program.iter();
+            files
+                .filter(|file| file.role != FileRole::Interpreter)
+                .map(|file| &file.hash)
+        });
+        was.ne(is)
+    }
 
     /// The differences to the current environment, one sentence without a full stop each. The
     /// likeliest causes of another outcome come first.

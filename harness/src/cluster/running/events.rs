@@ -16,6 +16,7 @@ use crate::cluster::members::ProcessEvent;
 use crate::cluster::sentences::ended;
 use crate::links::LinkEvent;
 use crate::stop::{Cause, Stops};
+use crate::supervisor::NodeEventKind;
 
 impl Cluster<'_> {
     /// Lets everything go on until something holds; whether it did before the deadline.
@@ -62,6 +63,9 @@ impl Cluster<'_> {
         match event {
             ProcessEvent::Accepts(number) => self.members[number].accepts(),
             ProcessEvent::Node(number, event) => {
+                if let NodeEventKind::StartFailed(error) = &event.kind {
+                    self.cause = self.cause.take().or_else(|| Cause::of_start(error));
+                }
                 let Some(status) = self.members[number].hear(event) else {
                     return;
                 };

@@ -15,7 +15,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     if let Some(child) = ended_child(world, own, wanted) {
         return collect(world, call, child);
     }
-    let is_hopeless = !world.processes.values().any(|p| p.parent == Some(own));
+    let is_hopeless = children(world, own, wanted).next().is_none();
     let options = if call.number == libc::SYS_wait4 {
         call.int(2)
     } else {
@@ -40,18 +40,26 @@ enum Wanted {
     Any,
     /// By virtual id.
     One(i32),
+    /// By process group.
+    Group(i32),
 }
 
 impl Wanted {
     fn of(world: &World, call: &Call) -> Option<Self> {
+        let group = |id| match id {
+            0 => Self::Group(world.process_of(call.thread).group),
+            id => Self::Group(id),
+        };
         if call.number == libc::SYS_wait4 {
             return Some(match call.int(0) {
                 id if id > 0 => Self::One(id),
-                _ => Self::Any,
+                -1 => Self::Any,
+                id => group(id.wrapping_neg()),
             });
         }
         match call.int(0).cast_unsigned() {
-            libc::P_ALL | libc::P_PGID => Some(Self::Any),
+            libc::P_ALL => Some(Self::Any),
+            libc::P_PGID => Some(group(call.int(1))),
             libc::P_PID => Some(Self::One(call.int(1))),
             libc::P_PIDFD => {
                 let real = process_of_descriptor(call, call.int(1))?;
@@ -73,20 +81,24 @@ pub(super) fn process_of_descriptor(call: &Call, fd: i32) -> Option<i32> {
 pub(crate) fn is_ready(world: &World, id: ThreadId) -> bool {
     let call = Call::of(world, id, true);
     let own = world.thread(id).process;
-    let has_children = world.processes.values().any(|p| p.parent == Some(own));
-    !has_children || Wanted::of(world, &call).is_none_or(|w| ended_child(world, own, w).is_some())
+    Wanted::of(world, &call).is_none_or(|wanted| {
+        children(world, own, wanted).next().is_none() || ended_child(world, own, wanted).is_some()
+    })
 }
 
 fn ended_child(world: &World, own: ProcessId, wanted: Wanted) -> Option<ProcessId> {
-    let fits = |shown: Option<i32>| match wanted {
-        Wanted::Any => true,
-        Wanted::One(id) => shown == Some(id),
-    };
-    world
-        .processes
-        .iter()
-        .filter(|(_, p)| p.parent == Some(own) && p.ended.is_some())
-        .find(|(_, p)| fits(world.ids.to_virtual(p.tid)))
+    children(world, own, wanted).find(|id| !world.is_alive(*id))
+}
+
+/// Returns the children that a wait applies to, zombies included.
+fn children(world: &World, own: ProcessId, wanted: Wanted) -> impl Iterator<Item = ProcessId> {
+    let all = world.processes.iter();
+    all.filter(move |(_, p)| p.parent == Some(own))
+        .filter(move |(id, p)| match wanted {
+            Wanted::Any => true,
+            Wanted::One(pid) => world.virtual_pid(**id) == pid,
+            Wanted::Group(group) => p.group == group,
+        })
         .map(|(id, _)| *id)
 }
 

@@ -117,7 +117,11 @@ fn note_what_stays(world: &mut World, call: &Call, path: &[u8]) {
     let place = &mut world.nodes[node];
     let resolve = |link: &[u8]| std::fs::read_link(OsStr::from_bytes(link)).ok();
     let base = || resolve(base.as_bytes());
-    let outside = outside(&place.directory, Path::new(OsStr::from_bytes(path)), base);
+    let outside = outside(
+        place.inner_directory(),
+        Path::new(OsStr::from_bytes(path)),
+        base,
+    );
     place.left_outside.extend(outside);
     if place.left_outside.len() > MOST_LEFT {
         place.left_outside.retain(|path| path.exists());

@@ -1,7 +1,6 @@
 //! Process and thread ids: programs see small fixed numbers.
 
 use super::{Answer, Call, error};
-use crate::arch::legacy;
 use crate::raw::trace::set_registers;
 use crate::world::World;
 use crate::world::table::{Amend, Process};
@@ -24,18 +23,6 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
                 ..Amend::default()
             })
         }
-        legacy::SYS_getpgrp | libc::SYS_getpgid | libc::SYS_getsid | libc::SYS_setsid => {
-            // Groups and sessions are not followed: a node's first process leads all of them.
-            let node = &world.nodes[process.node];
-            let first = node.main.and_then(|id| world.processes.get(&id));
-            let leader = first.map_or(process.tid, |p| p.tid);
-            match call.number {
-                libc::SYS_setsid if leader == process.tid => error(libc::EPERM),
-                libc::SYS_setsid => Answer::Return(shown(process.tid)),
-                _ => Answer::Return(shown(leader)),
-            }
-        }
-        libc::SYS_setpgid => Answer::Return(0),
         libc::SYS_getpriority | libc::SYS_setpriority => translate(world, call, 1),
         _ => translate(world, call, 0),
     }

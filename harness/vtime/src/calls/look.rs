@@ -45,7 +45,9 @@ impl Look {
             return Some(Rc::clone(&held.descriptor));
         }
         let handle = world.process_of(call.thread).handle.as_ref()?;
-        descriptors::borrow(handle, fd).ok().map(Rc::new)
+        world
+            .check_resources(descriptors::borrow(handle, fd))
+            .map(Rc::new)
     }
 
     /// Which of these events it has now; `POLLNVAL` when there is no such descriptor.

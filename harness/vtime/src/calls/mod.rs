@@ -9,6 +9,7 @@ mod clocks;
 mod fifos;
 mod files;
 mod futexes;
+mod groups;
 mod identity;
 pub(crate) mod inside;
 pub(crate) mod look;
@@ -190,6 +191,11 @@ fn other(world: &mut World, call: &Call) -> Answer {
         | legacy::SYS_rename
         | libc::SYS_renameat
         | libc::SYS_renameat2 => Answer::Pass,
+        legacy::SYS_getpgrp
+        | libc::SYS_getpgid
+        | libc::SYS_setpgid
+        | libc::SYS_getsid
+        | libc::SYS_setsid => groups::answer(world, call),
         _ => identity::answer(world, call),
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn paths_of(call: i64) -> &'static [usize] {
 /// Makes the call mean the node's own files; what is to be put right afterwards, if it did not.
 pub(super) fn moved(world: &World, call: &Call) -> Option<Amend> {
     world.process_of(call.thread).page?;
-    let own = &world.nodes[world.node_of(call.thread)].directory;
+    let node = &world.nodes[world.node_of(call.thread)];
     let mut registers = world.thread(call.thread).registers;
     let mut amend = Amend::default();
     let mut at = page::SCRATCH;
@@ -59,9 +59,9 @@ pub(super) fn moved(world: &World, call: &Call) -> Option<Amend> {
         let Ok(rest) = Path::new(OsStr::from_bytes(path)).strip_prefix(SHARED) else {
             continue;
         };
-        let directory = own.join(OWN);
         // Where that fails, so does the call.
-        let _made = std::fs::create_dir_all(&directory);
+        let _made = std::fs::create_dir_all(node.directory.join(OWN));
+        let directory = node.inner_directory().join(OWN);
         let mut text = directory.join(rest).into_os_string().into_vec();
         text.push(0);
         if text.len() > 1024 || !call.memory.write(at, &text) {

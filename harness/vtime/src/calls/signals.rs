@@ -1,6 +1,6 @@
 //! Sending signals, waiting for them, and saying what to do with them.
 
-use super::{Answer, Call, children, error};
+use super::{Answer, Call, children, error, groups};
 use crate::arch::legacy;
 use crate::model::signals::Action;
 use crate::raw::trace::{pending, signal_mask};
@@ -36,34 +36,35 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
 }
 
 fn kill(world: &mut World, call: &Call) -> Answer {
-    let to = call.int(0);
-    if to > 0 {
-        return match process(world, call, to) {
-            Some(to) => send(world, call, to),
-            None => error(libc::ESRCH),
+    let (pid, own) = (call.int(0), world.thread(call.thread).process);
+    let caller = &world.processes[&own];
+    let is_target = |id: &ProcessId| {
+        let process = &world.processes[id];
+        process.node == caller.node
+            && match pid {
+                1.. => world.virtual_pid(*id) == pid,
+                0 => process.group == caller.group,
+                -1 => *id != own,
+                _ => process.group == pid.wrapping_neg(),
+            }
+    };
+    let mut targets: Vec<ProcessId> = world.processes.keys().copied().filter(is_target).collect();
+    // The sender last: it may end itself.
+    targets.sort_by_key(|id| *id == own);
+    let mut answer = error(libc::ESRCH);
+    for to in targets {
+        // Signalling a zombie succeeds. Killing the node's first process also kills the sender.
+        answer = match world.is_alive(to) && world.is_alive(own) {
+            true => send(world, call, to),
+            false => Answer::Return(0),
         };
     }
-    // Groups are not followed: all processes of the node are one.
-    let (node, own) = (
-        world.node_of(call.thread),
-        world.thread(call.thread).process,
-    );
-    let is_meant = |p: &&ProcessId| world.is_alive(**p) && world.processes[*p].node == node;
-    let all: Vec<ProcessId> = world.processes.keys().filter(is_meant).copied().collect();
-    // The sender last: it may end itself.
-    let (own, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|id| *id == own);
-    for to in others.into_iter().chain(own) {
-        send(world, call, to);
-    }
-    Answer::Return(0)
+    answer
 }
 
 /// The living process that a program means by this id.
 fn process(world: &World, call: &Call, shown: i32) -> Option<ProcessId> {
-    let real = world.ids.meant_by(world.node_of(call.thread), shown)?;
-    let mut all = world.processes.iter();
-    let found = all.find(|(_, p)| p.tid == real && p.ended.is_none());
-    found.map(|(id, _)| *id)
+    groups::find(world, call, shown).filter(|id| world.is_alive(*id))
 }
 
 /// Sends a signal to a process, by the thread itself: who gets it sees who sent it.

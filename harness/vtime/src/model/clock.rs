@@ -57,20 +57,28 @@ pub(crate) struct NodeClock {
     since_ns: TimeNs,
     /// What the monotonic clock showed then.
     shown_ns: u64,
+    /// Permanent offset of the wall clock, which the end of a skew does not remove.
+    offset_ns: u64,
 }
 
 impl Default for NodeClock {
     fn default() -> Self {
-        Self {
-            skew: Skew::default(),
-            former_drift_ppm: 0,
-            since_ns: 0,
-            shown_ns: MONOTONIC_NS,
-        }
+        Self::with_offset(0)
     }
 }
 
 impl NodeClock {
+    /// Creates wall and monotonic clocks that are permanently ahead by `offset_ns`.
+    pub(crate) fn with_offset(offset_ns: u64) -> Self {
+        Self {
+            skew: Skew::default(),
+            former_drift_ppm: 0,
+            since_ns: 0,
+            shown_ns: MONOTONIC_NS + offset_ns,
+            offset_ns,
+        }
+    }
+
     /// Goes otherwise from now on. Only the wall clock jumps: somebody sets it right, but for the
     /// new offset. The monotonic clock keeps what it gained or lost by drift.
     pub(crate) fn set(&mut self, skew: Skew, now_ns: TimeNs) {
@@ -79,6 +87,7 @@ impl NodeClock {
             former_drift_ppm: self.skew.drift_ppm,
             since_ns: now_ns,
             shown_ns: self.monotonic_ns(now_ns),
+            offset_ns: self.offset_ns,
         };
     }
 
@@ -94,7 +103,9 @@ impl NodeClock {
 
     /// What the wall clock showed when this skew began.
     fn wall_base(&self) -> i128 {
-        i128::from(WALL_NS) + i128::from(self.since_ns) + i128::from(self.skew.offset_ns)
+        i128::from(WALL_NS + self.offset_ns)
+            + i128::from(self.since_ns)
+            + i128::from(self.skew.offset_ns)
     }
 
     /// How much its clocks advanced since this skew began.

@@ -11,4 +11,5 @@ pub(crate) mod paths;
 pub(crate) mod runtimes;
 pub(crate) mod schedule;
 pub(crate) mod signals;
+pub(crate) mod stagger;
 pub(crate) mod timers;

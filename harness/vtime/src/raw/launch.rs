@@ -8,7 +8,7 @@ use std::ffi::{CStr, CString, c_char};
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use libc::{c_int, c_ulong, pid_t, sock_filter};
+use libc::{c_ulong, pid_t, sock_filter};
 use sandbox::{Forked, Init, Sandbox};
 
 use super::trace::{self, Stop, Waited};
@@ -48,6 +48,7 @@ pub(crate) struct Launched {
 pub(crate) enum Step {
     Fork,
     Sandbox,
+    Streams,
     Trace,
     Registers,
     Filter,
@@ -100,6 +101,7 @@ pub(crate) fn launch(launch: &Launch<'_>) -> Result<Launched, Failed> {
         (_, 2) => Step::Directory,
         (_, 3) => Step::Execute,
         (_, 5) => Step::Sandbox,
+        (_, 6) => Step::Streams,
         _ => Step::Trace,
     };
     Err(Failed { step, errno })
@@ -168,9 +170,7 @@ unsafe fn be_born(
 ) -> ! {
     // SAFETY: raw, async-signal-safe calls on memory made before the fork.
     unsafe {
-        let report_fd = 1000;
-        libc::dup2(report_to.as_raw_fd(), report_fd);
-        libc::fcntl(report_fd, libc::F_SETFD, libc::FD_CLOEXEC);
+        let report_fd = report_to.as_raw_fd();
         let say = |step: i32, flags: i32| {
             let report: Report = [step, *libc::__errno_location(), flags];
             libc::write(report_fd, report.as_ptr().cast(), size_of::<Report>());
@@ -182,16 +182,18 @@ unsafe fn be_born(
             say(5, 0);
             libc::_exit(126);
         }
-        // First to high numbers, so that none overwrites another.
-        let ends = [launch.stdin, launch.stdout, launch.stderr];
-        for (fd, end) in ends.iter().enumerate() {
-            libc::dup2(end.as_raw_fd(), 1001 + fd as c_int);
+        // Rust's runtime keeps descriptors 0 to 2 open, so no pipe has one of these numbers.
+        for (end, fd) in [launch.stdin, launch.stdout, launch.stderr]
+            .into_iter()
+            .zip(0..)
+        {
+            if libc::dup2(end.as_raw_fd(), fd) != fd {
+                say(6, 0);
+                libc::_exit(126);
+            }
         }
-        for fd in 0..3 {
-            libc::dup2(1001 + fd, fd);
-        }
-        libc::syscall(libc::SYS_close_range, 3, 999, 0);
-        libc::syscall(libc::SYS_close_range, 1001, u32::MAX, 0);
+        libc::syscall(libc::SYS_close_range, 3, report_fd - 1, 0);
+        libc::syscall(libc::SYS_close_range, report_fd + 1, u32::MAX, 0);
         clean_signals();
         // Without its tracer it would stay stopped for ever. If that is gone already, this report
         // ends it by SIGPIPE; a later one replaces it.
@@ -203,7 +205,8 @@ unsafe fn be_born(
         let now = libc::personality(0xffff_ffff);
         let fixed = now >= 0 && libc::personality(now as c_ulong | NO_RANDOM_ADDRESSES) >= 0;
         let tsc = libc::prctl(libc::PR_SET_TSC, TSC_SIGSEGV, 0, 0, 0) == 0;
-        if libc::chdir(launch.directory.as_ptr()) != 0 {
+        // A sandbox has already changed to the directory, which may have another path inside.
+        if launch.sandbox.is_none() && libc::chdir(launch.directory.as_ptr()) != 0 {
             say(2, 0);
             libc::_exit(126);
         }

@@ -5,7 +5,7 @@ use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
 
 use super::World;
-use super::table::{Process, ProcessId, Resume, Sites, State, Thread, ThreadId};
+use super::table::{Process, ProcessId, Resume, Sites, State, Thread, ThreadId, Wait};
 use crate::arch::page::{ADDRESS, redirect};
 use crate::arch::{self, HIDDEN_HWCAPS, Registers, faults};
 use crate::command::{Command, Error};
@@ -16,6 +16,7 @@ use crate::model::entropy::Entropy;
 use crate::model::looks::Looks;
 use crate::model::runtimes;
 use crate::model::signals::Actions;
+use crate::model::stagger::{START_GAP_NS, start_jitter_ns};
 use crate::raw::descriptors::{handle, pipe, without_waiting};
 use crate::raw::launch::{Failed, Launch, Step, launch};
 use crate::raw::trace::{self, Stop, Tid, Waited};
@@ -26,16 +27,15 @@ const IGNORE: u64 = 1;
 impl World {
     /// Starts the node's first process, up to its first instruction.
     pub(super) fn launch(&mut self, node: usize, command: &Command) -> Result<(), Error> {
-        let cannot = |what: &str, error: &std::io::Error| Error::Start {
-            errno: error.raw_os_error().unwrap_or(0),
+        let cannot = |what: &str, error: &std::io::Error| Error::Setup {
             what: format!("{what}: {error}"),
         };
-        let no_pipe = |error| cannot("making its pipes", &error);
+        let no_pipe = |error| cannot("pipe", &error);
         let (in_read, in_write) = pipe().map_err(no_pipe)?;
         let (out_read, out_write) = pipe().map_err(no_pipe)?;
         let (err_read, err_write) = pipe().map_err(no_pipe)?;
         let directory = CString::new(command.directory.as_os_str().as_bytes())
-            .map_err(|error| cannot("its directory's name", &error.into()))?;
+            .map_err(|error| cannot("working directory", &error.into()))?;
         faults::allow();
         let launched = launch(&Launch {
             program: &command.program,
@@ -56,6 +56,11 @@ impl World {
             .is_some_and(sandbox::Sandbox::confines_files);
         let plain = command.directory.canonicalize();
         self.nodes[node].directory = plain.unwrap_or_else(|_| command.directory.clone());
+        let mounted = command
+            .sandbox
+            .as_ref()
+            .and_then(sandbox::Sandbox::mount_point);
+        self.nodes[node].mount_point = mounted.map(ToOwned::to_owned);
         self.abilities.fixed_addresses &= launched.fixed_addresses;
         self.abilities.hides_time_stamp &= launched.traps_tsc;
         if !launched.fixed_addresses {
@@ -86,6 +91,7 @@ impl World {
         let place = &mut self.nodes[node];
         place.starts += 1;
         place.processes = 0;
+        place.computed_ticks = 0;
         place.stdin = Some(without_waiting(ends.0)?);
         place.stdout = Some(without_waiting(ends.1)?);
         place.stderr = Some(without_waiting(ends.2)?);
@@ -94,10 +100,22 @@ impl World {
         let process = self.add_process(node, tid, None);
         self.nodes[node].main = Some(process);
         if let Some(thread) = self.add_thread(tid, process) {
+            self.start_session(process);
             self.prepare(thread);
-            self.make_ready(thread, Resume::GoOn);
+            self.schedule_start(node, thread);
         }
         Ok(())
+    }
+
+    /// Schedules the first instruction of a node.
+    fn schedule_start(&mut self, node: usize, thread: ThreadId) {
+        if !self.settings.staggers_nodes {
+            return self.make_ready(thread, Resume::GoOn);
+        }
+        let jitter_ns = start_jitter_ns(self.settings.seed, node, self.nodes[node].starts);
+        let at_ns = self.now_ns.max(self.next_start_ns) + jitter_ns;
+        self.next_start_ns = at_ns + START_GAP_NS;
+        self.park(thread, Wait::Ahead, Some(at_ns));
     }
 
     /// A process that has just been born; a copy of its parent's settings.
@@ -117,7 +135,10 @@ impl World {
             tid,
             parent,
             threads: BTreeSet::new(),
-            handle: handle(tid).ok(),
+            // A node's first process becomes the leader of both in `admit`.
+            group: parents.map_or(0, |p| p.group),
+            session: parents.map_or(0, |p| p.session),
+            handle: self.check_resources(handle(tid)),
             looks_from_inside: parents.is_some_and(|p| p.looks_from_inside),
             local_ns: parents.map_or(self.now_ns, |p| p.local_ns),
             cpu_ns: 0,
@@ -170,7 +191,9 @@ impl World {
                 sent_to_process: 0,
                 own_stops: 0,
                 forced: 0,
-                computed_ticks: 0,
+                preempted_at_ticks: None,
+                slices_with_clock_reads: 0,
+                is_busy: false,
                 tried_at_turn: None,
             },
         );
@@ -363,9 +386,15 @@ fn translated(error: &std::io::Error) -> Error {
 fn start_error(failed: Failed, command: &Command) -> Error {
     let error = std::io::Error::from_raw_os_error(failed.errno);
     let what = match failed.step {
-        Step::Execute => format!("{}: {error}", command.program.to_string_lossy()),
+        Step::Execute => {
+            return Error::Start {
+                errno: failed.errno,
+                what: format!("{}: {error}", command.program.to_string_lossy()),
+            };
+        }
+        Step::Streams => format!("dup2: {error}"),
         Step::Directory => format!("{}: {error}", command.directory.display()),
-        Step::Sandbox => format!("its sandbox: {error}"),
+        Step::Sandbox => format!("sandbox: {error}"),
         Step::Fork => format!("fork: {error}"),
         // QEMU has no ptrace; Rosetta has it, but no registers to show.
         Step::Trace if failed.errno == libc::ENOSYS => return translated(&error),
@@ -379,8 +408,5 @@ fn start_error(failed: Failed, command: &Command) -> Error {
             };
         }
     };
-    Error::Start {
-        errno: failed.errno,
-        what,
-    }
+    Error::Setup { what }
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::World;
+use super::table::TimerKey;
 use crate::raw::watch::{TICK_MS, process_ticks};
 
 impl World {
@@ -15,15 +16,32 @@ impl World {
         Duration::from_millis(ticks * TICK_MS)
     }
 
-    /// For how much processor time a thread of the node has computed without a system call and
-    /// without a look at a clock, and still does.
+    /// Returns the CPU time that the node has spent in long computations since the last call. A
+    /// long computation is a time slice without a system call and without a clock read.
+    pub fn take_computing_time(&mut self, node: usize) -> Duration {
+        Duration::from_millis(std::mem::take(&mut self.nodes[node].computed_ticks) * TICK_MS)
+    }
+
+    /// Declares whether the caller is waiting for output of the node. Virtual time stands still
+    /// while such a node computes and [`World::is_self_contained`] holds, so the caller must limit
+    /// [`World::take_computing_time`].
+    pub fn set_awaited(&mut self, node: usize, is_awaited: bool) {
+        self.nodes[node].is_awaited = is_awaited;
+    }
+
+    /// Returns whether the node has one thread and no timer that sends a signal. A loop without
+    /// system calls in such a node cannot be waiting for anything.
     #[must_use]
-    pub fn computing_time(&self, node: usize) -> Duration {
-        let own = self
-            .threads
-            .values()
-            .filter(|t| self.processes[&t.process].node == node);
-        let ticks = own.map(|t| t.computed_ticks).max().unwrap_or(0);
-        Duration::from_millis(ticks * TICK_MS)
+    pub fn is_self_contained(&self, node: usize) -> bool {
+        let mut own = self
+            .processes
+            .iter()
+            .filter(|(_, p)| p.node == node && p.ended.is_none());
+        let (Some((id, process)), None) = (own.next(), own.next()) else {
+            return false;
+        };
+        process.threads.len() == 1
+            && process.posix_timers.is_empty()
+            && self.timers.get(TimerKey::Alarm(*id)).is_none()
     }
 }

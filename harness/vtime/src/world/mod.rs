@@ -8,6 +8,7 @@
 //! - `images`: which programs take chance from the processor.
 //! - `inject`: calls that a waiting thread makes for us.
 //! - `sites`: calls that are answered where they are made.
+//! - `shutdown`: the grace period at the end of a run.
 //! - `signals`: what a signal does to who waits.
 //! - `stdio`: stdin, stdout and stderr of nodes.
 //! - `time`: the world's clock, processes' own, and timers.
@@ -19,6 +20,7 @@ mod effort;
 mod family;
 mod images;
 mod inject;
+mod shutdown;
 mod signals;
 mod sites;
 mod stdio;
@@ -28,6 +30,7 @@ mod trouble;
 mod turns;
 mod waits;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
@@ -35,10 +38,12 @@ use crate::abilities::Abilities;
 use crate::arch::Instructions;
 use crate::command::{Command, Error, Event, Progress, Settings, Skew, TimeNs, What};
 use crate::machine_time::machine_time_ns;
+use crate::model::clock::NodeClock;
 use crate::model::futex::Futexes;
 use crate::model::ids::Ids;
 use crate::model::level::{Ledger, Level};
 use crate::model::schedule::Schedule;
+use crate::model::stagger::clock_offset_ns;
 use crate::model::timers::Timers;
 use crate::raw::descriptors::{Affinity, pin_to_one_processor};
 use crate::raw::watch::{TICK_MS, Ticker};
@@ -76,6 +81,10 @@ pub struct World {
     pub(crate) abilities: Abilities,
     figures: Figures,
     next_id: u32,
+    /// Earliest time of the next start, if nodes are staggered.
+    next_start_ns: TimeNs,
+    /// The `errno` of a system call that failed because the tracer ran out of a resource.
+    exhausted: Cell<Option<i32>>,
     /// A turn was so long that somebody who waits may be able to go on.
     looks_for_others: bool,
     /// For reading pipes.
@@ -112,12 +121,19 @@ impl World {
                 hint: "use --time real".to_owned(),
             }
         };
+        let node = |index| Node {
+            clock: match settings.staggers_nodes {
+                true => NodeClock::with_offset(clock_offset_ns(settings.seed, index)),
+                false => NodeClock::default(),
+            },
+            ..Node::default()
+        };
         let affinity = pin_to_one_processor().map_err(failed("staying on one processor"))?;
         let ticker = Ticker::start().map_err(failed("a timer of the machine"))?;
         Ok(Self {
             now_ns: 0,
             begun_ns: machine_time_ns(),
-            nodes: (0..nodes).map(|_| Node::default()).collect(),
+            nodes: (0..nodes).map(node).collect(),
             processes: BTreeMap::new(),
             threads: BTreeMap::new(),
             schedule: Schedule::new(settings.schedule),
@@ -131,6 +147,8 @@ impl World {
             abilities: Abilities::default(),
             figures: Figures::default(),
             next_id: 0,
+            next_start_ns: 0,
+            exhausted: Cell::new(None),
             looks_for_others: false,
             buffer: vec![0; stdio::BUFFER_BYTES].into_boxed_slice(),
             ticks: 0,
@@ -149,7 +167,7 @@ impl World {
     ///
     /// # Errors
     /// [`Error::Start`] when the program cannot be executed, [`Error::Unavailable`] when this
-    /// machine does not allow to trace it.
+    /// machine does not allow to trace it, [`Error::Setup`] when it is out of a resource.
     pub fn start(&mut self, node: usize, command: &Command) -> Result<(), Error> {
         self.kill(node);
         self.launch(node, command)
@@ -276,6 +294,22 @@ impl World {
     #[must_use]
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
+    }
+
+    /// Returns the error if the tracer ran out of file descriptors or memory. Programs may have
+    /// seen wrong results of system calls since then.
+    #[must_use]
+    pub fn resource_error(&self) -> Option<std::io::Error> {
+        self.exhausted.get().map(std::io::Error::from_raw_os_error)
+    }
+
+    /// Converts the result of one of the tracer's own system calls, and records exhaustion.
+    pub(crate) fn check_resources<T>(&self, result: std::io::Result<T>) -> Option<T> {
+        let errno = result.as_ref().err().and_then(std::io::Error::raw_os_error);
+        if matches!(errno, Some(libc::EMFILE | libc::ENFILE | libc::ENOMEM)) {
+            self.exhausted.set(errno);
+        }
+        result.ok()
     }
 
     /// How much there was to do.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::os::fd::OwnedFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use bytes::BytesMut;
@@ -56,9 +56,12 @@ pub(crate) struct Thread {
     pub(crate) own_stops: u32,
     /// How often it was taken off the processor because the kernel made it wait.
     pub(crate) forced: u32,
-    /// Processor time that it has had since its last call, in ticks of 10 ms; only what was seen of
-    /// it when it was taken off the processor.
-    pub(crate) computed_ticks: u64,
+    /// The CPU time of its process when it was last preempted for computing, in ticks of 10 ms.
+    pub(crate) preempted_at_ticks: Option<u64>,
+    /// Number of time slices of long computations in which it read a clock.
+    pub(crate) slices_with_clock_reads: u32,
+    /// Whether it has used up a whole turn since it last waited for anything but a futex.
+    pub(crate) is_busy: bool,
     /// How many turns the world had had when that happened last, if it was for that.
     pub(crate) tried_at_turn: Option<u64>,
 }
@@ -151,6 +154,9 @@ pub(crate) struct Process {
     pub(crate) tid: Tid,
     pub(crate) parent: Option<ProcessId>,
     pub(crate) threads: BTreeSet<ThreadId>,
+    /// Its process group and session, by virtual id.
+    pub(crate) group: i32,
+    pub(crate) session: i32,
     /// For a look at its descriptors; none where that is forbidden.
     pub(crate) handle: Option<OwnedFd>,
     /// Whether it, or who made it, has a descriptor that tells nothing when looked at from outside.
@@ -243,6 +249,12 @@ pub(crate) struct Node {
     pub(crate) clock: NodeClock,
     /// Where its first process began, without links.
     pub(crate) directory: PathBuf,
+    /// The path of that directory inside its sandbox, if the sandbox has its own mounts.
+    pub(crate) mount_point: Option<PathBuf>,
+    /// CPU time spent without system calls and not yet reported, in ticks of 10 ms.
+    pub(crate) computed_ticks: u64,
+    /// Whether the caller is waiting for its output. See `World::set_awaited`.
+    pub(crate) is_awaited: bool,
     /// Files outside of it that it wrote, and may have removed again.
     pub(crate) left_outside: BTreeSet<PathBuf>,
     /// What it has seen of files.
@@ -254,4 +266,11 @@ pub(crate) struct Node {
     /// Whether something is in its stdout, and in its stderr.
     pub(crate) written: [bool; 2],
     pub(crate) ended: Option<Exit>,
+}
+
+impl Node {
+    /// Returns the path by which its programs reach its directory.
+    pub(crate) fn inner_directory(&self) -> &Path {
+        self.mount_point.as_ref().unwrap_or(&self.directory)
+    }
 }

@@ -22,10 +22,11 @@ const PATIENCE_TICKS: u32 = 5;
 /// So much processor time (in ticks) may pass without a call before a thread is said to spin:
 /// first, and once it has been said.
 const SPIN_TICKS: u64 = 30;
-const SPIN_AGAIN_TICKS: u64 = 5;
+const SPIN_AGAIN_TICKS: u64 = 1;
 
-/// A thread that spins is shown so much time at once.
-const SPIN_NS: TimeNs = 10_000_000;
+/// Virtual time that a spinning thread is charged for a tick of CPU time. It is a little less than
+/// a tick, so a computation that meets a deadline in real time also meets it here.
+const SPIN_TICK_NS: TimeNs = 9_000_000;
 
 /// The kernel is asked again after this, doubling, up to [`RETRY_MOST_NS`].
 const RETRY_NS: TimeNs = 1_000_000;
@@ -57,7 +58,8 @@ impl World {
             return;
         }
         let waited_before = self.thread(id).tried_at_turn.is_some();
-        if !waited_before && !watched.ticks.is_multiple_of(PATIENCE_TICKS) {
+        let has_spun = self.thread(id).preempted_at_ticks.is_some();
+        if !waited_before && !has_spun && !watched.ticks.is_multiple_of(PATIENCE_TICKS) {
             return;
         }
         match seen.state {
@@ -65,44 +67,57 @@ impl World {
             // What waits for the disk (D) goes on by itself, and nobody sees how long that took.
             'S' if before == Some(seen) => self.kernel_made_it_wait(id),
             'R' => {
-                let computed_ticks = seen.cpu_ticks - first.cpu_ticks;
-                if computed_ticks >= self.spin_limit(id) {
-                    self.preempt(id, computed_ticks);
+                let limit = if has_spun {
+                    SPIN_AGAIN_TICKS
+                } else {
+                    SPIN_TICKS
+                };
+                if seen.cpu_ticks - first.cpu_ticks >= limit {
+                    self.preempt(id, first.cpu_ticks, seen.cpu_ticks);
+                    *watched = Watched::default();
                 }
             }
             _ => {}
         }
     }
 
-    fn spin_limit(&self, id: ThreadId) -> u64 {
-        if self.thread(id).forced == 0 {
-            SPIN_TICKS
-        } else {
-            SPIN_AGAIN_TICKS
-        }
-    }
-
-    /// Takes the processor from a thread that only computes, and shows it that time passes.
-    fn preempt(&mut self, id: ThreadId, computed_ticks: u64) {
+    /// Interrupts a thread that only computes, and lets virtual time pass. The arguments are the
+    /// first and the last sample of its CPU time in this time slice.
+    fn preempt(&mut self, id: ThreadId, first_ticks: u64, last_ticks: u64) {
         let node = self.node_of(id);
+        let known_ns = self.process_of(id).local_ns;
+        let before_ticks = self.thread(id).preempted_at_ticks;
+        // The slice began up to one tick before the first sample.
+        let began_ticks = first_ticks.saturating_sub(1).max(before_ticks.unwrap_or(0));
+        let ticks = last_ticks.saturating_sub(began_ticks);
+        if !self.take_off(id) {
+            return;
+        }
+        // A thread that reads the clock may be busy-waiting for a point in time. It sees time
+        // pass, so this is no endless loop.
+        let has_looked = self.process_of(id).local_ns != known_ns;
+        if !has_looked {
+            self.nodes[node].computed_ticks += ticks;
+        }
+        let thread = self.thread_mut(id);
+        thread.preempted_at_ticks = before_ticks.and(Some(last_ticks));
+        thread.slices_with_clock_reads += u32::from(has_looked);
+        // A single read may have come before the computation.
+        let needs_time = thread.slices_with_clock_reads > 1 || !self.nodes[node].out.is_empty();
+        if self.nodes[node].is_awaited && !needs_time && self.is_self_contained(node) {
+            // Nothing else runs and no time passes, so the run stays deterministic.
+            return self.go_on(id);
+        }
         let what = "it computes for long without any system call, and was interrupted at a moment \
                     that differs from run to run";
         self.ledger.lowers(Some(node), what);
-        let known_ns = self.process_of(id).local_ns;
-        if self.take_off(id) {
-            // A thread that reads the clock may be busy-waiting for a point in time. It sees time
-            // pass, so this is no endless loop.
-            let has_looked = self.process_of(id).local_ns != known_ns;
-            self.spend(id, SPIN_NS);
-            let thread = self.thread_mut(id);
-            thread.computed_ticks = match has_looked {
-                true => 0,
-                false => thread.computed_ticks + computed_ticks,
-            };
-            thread.tried_at_turn = None;
-            let until_ns = self.process_of(id).local_ns;
-            self.park(id, Wait::Kernel, Some(until_ns));
-        }
+        // The long first slice is charged like one tick.
+        self.spend(id, before_ticks.map_or(1, |_| ticks) * SPIN_TICK_NS);
+        let thread = self.thread_mut(id);
+        thread.preempted_at_ticks = Some(last_ticks);
+        thread.tried_at_turn = None;
+        let until_ns = self.process_of(id).local_ns;
+        self.park(id, Wait::Kernel, Some(until_ns));
     }
 
     /// A thread that has filled a pipe or a socket waits until somebody reads; whether the kernel

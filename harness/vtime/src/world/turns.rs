@@ -76,7 +76,6 @@ impl World {
         let thread = self.thread_mut(id);
         thread.registers = registers;
         thread.at_call = true;
-        thread.computed_ticks = 0;
         thread.written = 0;
         if std::mem::take(&mut thread.let_pass) {
             self.make_call(id);
@@ -97,6 +96,10 @@ impl World {
             self.thread_mut(id).watched.clear();
         }
         match answer {
+            Answer::Return(woken @ 0..) if self.yields_to_woken(id) => {
+                self.set_result(id, woken);
+                self.make_ready(id, Resume::GoOn);
+            }
             Answer::Return(value) => {
                 self.set_result(id, value);
                 self.go_on_or_give_way(id);
@@ -107,6 +110,7 @@ impl World {
                 self.make_call(id);
             }
             Answer::Wait(wait, until_ns) => {
+                self.thread_mut(id).is_busy &= wait == Wait::Futex;
                 self.park(id, wait, until_ns);
                 if again {
                     self.signals_since(id);
@@ -123,6 +127,16 @@ impl World {
             Answer::End => self.leave(id),
             Answer::EndProcess => self.leave_with_all(id, 0),
         }
+    }
+
+    /// Returns whether a futex wake ends the turn. The waiter may be ready and not yet asleep.
+    ///
+    /// This models the wake-up preemption of Linux. Without it, a thread that releases and retakes
+    /// a lock in a busy loop, such as Python's GIL, holds the lock at the end of every turn and
+    /// starves the threads that wait for it.
+    fn yields_to_woken(&self, id: ThreadId) -> bool {
+        let thread = self.thread(id);
+        thread.is_busy && thread.registers.call() == libc::SYS_futex && !self.is_ahead(id)
     }
 
     /// Gives a stopped call its result; the kernel will not make it.
@@ -151,6 +165,7 @@ impl World {
         self.spend(id, u64::from(calls) * CALL_NS);
         // What another waits for may have been done in this turn, and others are always ready.
         self.looks_for_others |= calls >= FAIR_CALLS;
+        self.thread_mut(id).is_busy |= calls >= FAIR_CALLS;
     }
 
     fn go_on_or_give_way(&mut self, id: ThreadId) {
@@ -167,6 +182,7 @@ impl World {
 
     fn wait_for_the_world(&mut self, id: ThreadId) {
         let local_ns = self.process_of(id).local_ns;
+        self.thread_mut(id).is_busy = true;
         self.park(id, Wait::Ahead, Some(local_ns));
     }
 

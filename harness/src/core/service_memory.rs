@@ -1,0 +1,135 @@
+//! The memory budget of services.
+//!
+//! Nodes choose the keys and values, so they could make the harness allocate without bound. The
+//! estimate depends only on the requests, which keeps the end of such a run deterministic. It
+//! covers stored values, and the state that checks keep for each key, even if it is only read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::{RawValue, Service};
+use serde::Deserialize;
+
+const MAX_BYTES: usize = 512 << 20;
+
+/// Size of one node's entry in the vector clock of a key.
+const CLOCK_ENTRY_BYTES: usize = 8;
+/// Size of a parsed JSON value, and of the first B-tree node of an object.
+const VALUE_BYTES: usize = 80;
+const OBJECT_BYTES: usize = 640;
+
+#[derive(Deserialize)]
+struct Keyed<'a> {
+    #[serde(borrow)]
+    key: &'a RawValue,
+}
+
+/// An estimate of the memory that requests to services have allocated.
+pub(super) struct ServiceMemory {
+    nodes: usize,
+    /// The size of the largest request so far, by key.
+    largest: BTreeMap<(&'static str, String), usize>,
+    /// The senders of requests. `seq-kv` keeps a session for each.
+    sessions: BTreeSet<String>,
+    bytes: usize,
+}
+
+impl ServiceMemory {
+    pub(super) fn new(nodes: usize) -> Self {
+        Self {
+            nodes,
+            largest: BTreeMap::new(),
+            sessions: BTreeSet::new(),
+            bytes: 0,
+        }
+    }
+
+    /// Accounts for a request before it is parsed. Returns false if it exceeds the budget.
+    pub(super) fn try_reserve(&mut self, service: Service, src: &str, body: &RawValue) -> bool {
+        if !self.sessions.contains(src) {
+            self.sessions.insert(src.to_owned());
+            self.bytes += 2 * (VALUE_BYTES + src.len());
+        }
+        let text = body.get();
+        let key = serde_json::from_str::<Keyed<'_>>(text).map_or("", |keyed| keyed.key.get());
+        // Weak services have two replicas, and the checks keep a stale response for each node.
+        let (replicas, stale) = if service.is_weak() {
+            (2, self.nodes)
+        } else {
+            (1, 0)
+        };
+        let bytes = replicas * parsed_bytes(text)
+            + stale * text.len()
+            + 3 * key.len()
+            + self.nodes * CLOCK_ENTRY_BYTES;
+        let largest = self
+            .largest
+            .entry((service.name(), key.to_owned()))
+            .or_default();
+        self.bytes += bytes.saturating_sub(*largest);
+        *largest = bytes.max(*largest);
+        self.bytes <= MAX_BYTES
+    }
+
+    /// Describes the limit, if it was exceeded.
+    pub(super) fn exceeded(&self) -> Option<String> {
+        (self.bytes > MAX_BYTES).then(|| {
+            format!(
+                "the services reached their memory limit of {} MiB, with {} keys. Use fewer keys \
+                 or smaller values",
+                MAX_BYTES >> 20,
+                self.largest.len()
+            )
+        })
+    }
+}
+
+/// Estimates the size of a JSON text after parsing, in one pass.
+fn parsed_bytes(json: &str) -> usize {
+    let (mut in_string, mut is_escaped, mut bytes) = (false, false, json.len());
+    for byte in json.bytes() {
+        match byte {
+            _ if is_escaped => is_escaped = false,
+            b'\\' => is_escaped = true,
+            b'"' => in_string = !in_string,
+            _ if in_string => {}
+            b'{' => bytes += OBJECT_BYTES,
+            b'[' | b',' | b':' => bytes += VALUE_BYTES,
+            _ => {}
+        }
+    }
+    bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns how many of 1,000 requests fit into the budget.
+    fn accepted(request: impl Fn(usize) -> String) -> usize {
+        let mut memory = ServiceMemory::new(25);
+        let fits = |n: &usize| {
+            let body = RawValue::from_string(request(*n)).expect("JSON");
+            memory.try_reserve(Service::LwwKv, "n0", &body)
+        };
+        (0..1000).take_while(fits).count()
+    }
+
+    #[test]
+    fn new_keys_use_the_budget_and_overwrites_do_not() {
+        let value = "{},".repeat(500);
+        let write = |key| format!(r#"{{"type":"write","key":{key},"value":[{value}0]}}"#);
+        assert!(accepted(write) < 1000);
+        assert_eq!(accepted(|n| write(n % 10)), 1000);
+    }
+
+    #[test]
+    fn keys_that_are_only_read_use_the_budget() {
+        let long = "x".repeat(20_000);
+        assert!(accepted(|n| format!(r#"{{"type":"read","key":"{long}{n}"}}"#)) < 1000);
+    }
+
+    #[test]
+    fn punctuation_in_strings_is_not_structure() {
+        assert_eq!(parsed_bytes(r#"["\",{"]"#), 8 + VALUE_BYTES);
+    }
+}

@@ -1,0 +1,68 @@
+//! The outcome of replaying a run with a changed program.
+
+use std::collections::BTreeSet;
+
+use checker::Verdict;
+use results::VerdictDocument;
+
+/// The verdict of a changed program, compared with the recorded one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Retest {
+    /// The run failed, and the replay passes.
+    Fixed,
+    /// The replay has a type of anomaly that the run had too.
+    SameFailure,
+    /// Both fail, with different types of anomaly.
+    OtherFailure,
+    /// Only the replay fails.
+    NewFailure,
+    /// The replay passes, and the run did not fail.
+    Passes,
+    /// The verdict of the replay is unknown.
+    Unknown,
+}
+
+impl Retest {
+    /// Compares two verdicts. A run that was killed has none.
+    #[must_use]
+    pub fn of(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Self {
+        let failed = recorded.filter(|run| run.verdict == Verdict::Invalid);
+        match (failed, replayed.verdict) {
+            (_, Verdict::Unknown) => Self::Unknown,
+            (Some(_), Verdict::Valid) => Self::Fixed,
+            (None, Verdict::Valid) => Self::Passes,
+            (None, Verdict::Invalid) => Self::NewFailure,
+            (Some(run), _) if failures(run).is_disjoint(&failures(replayed)) => Self::OtherFailure,
+            (Some(_), _) => Self::SameFailure,
+        }
+    }
+
+    /// Returns the first line of the report.
+    #[must_use]
+    pub fn headline(self) -> String {
+        let outcome = match self {
+            Self::Fixed => "the failure is gone: the replay passes",
+            Self::SameFailure => "the failure is still there",
+            Self::OtherFailure => "the replay fails in a different way",
+            Self::NewFailure => "the replay now fails",
+            Self::Passes => "the replay passes",
+            Self::Unknown => "the verdict of the replay is unknown",
+        };
+        format!("The program changed since the run, and {outcome}.\n")
+    }
+}
+
+/// Returns the failed checks, each with the types of its anomalies.
+fn failures(run: &VerdictDocument) -> BTreeSet<(&str, Option<&str>)> {
+    let mut all = BTreeSet::new();
+    for check in run.checks.iter().filter(|c| c.verdict == Verdict::Invalid) {
+        all.extend(
+            check
+                .anomalies
+                .iter()
+                .map(|a| (&*check.name, Some(&*a.kind))),
+        );
+        all.extend(check.anomalies.is_empty().then_some((&*check.name, None)));
+    }
+    all
+}

@@ -1,0 +1,32 @@
+//! Seeded start times and clock offsets, so that no two nodes read the same time when they start.
+
+use super::clock::READ_NS;
+use super::entropy::Entropy;
+use crate::command::TimeNs;
+
+/// Minimum time between two starts. Start times differ even when rounded to milliseconds.
+pub(crate) const START_GAP_NS: TimeNs = 1_000_000;
+const MAX_JITTER_NS: TimeNs = 250_000;
+
+/// Coprime to [`READ_NS`], so that up to that many nodes get distinct offsets.
+const OFFSET_STRIDE_NS: u64 = 383;
+
+/// Returns the delay of one start of a node.
+pub(crate) fn start_jitter_ns(seed: u64, node: usize, start: u32) -> TimeNs {
+    sample(seed, node, start) % MAX_JITTER_NS
+}
+
+/// Returns the offset of a node's clocks, which survives restarts.
+///
+/// It is less than the duration of one clock read. A read that causally follows a read on another
+/// node therefore never returns an earlier time, which last-writer-wins stores rely on.
+pub(crate) fn clock_offset_ns(seed: u64, node: usize) -> u64 {
+    (sample(seed, 0, 0) % READ_NS + node as u64 * OFFSET_STRIDE_NS) % READ_NS
+}
+
+/// Samples from an entropy stream that no process uses.
+fn sample(seed: u64, node: usize, start: u32) -> u64 {
+    let mut bytes = [0; 8];
+    Entropy::new(seed, node, start, u32::MAX).fill(&mut bytes);
+    u64::from_le_bytes(bytes)
+}
