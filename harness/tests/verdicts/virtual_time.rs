@@ -30,7 +30,7 @@ fn nodes_that_seed_from_a_clock_get_different_seeds() {
 #[test]
 fn a_busy_thread_does_not_starve_one_that_waits_for_its_lock() {
     let Some(desk) = Desk::new() else { return };
-    let run = assert_valid(&desk, ECHO, "pool.py --wall-limit 60 -- forkserver");
+    let run = assert_valid(&desk, ECHO, "pool.py --wall-limit 30 -- forkserver");
     assert_eq!(run["level"], "exact", "{}", run["level_why"]);
 }
 

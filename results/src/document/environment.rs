@@ -32,7 +32,7 @@ pub struct EnvironmentDocument {
     /// Where the nodes' directories were; absent in virtual time, where it is always the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nodes_dir: Option<String>,
-    /// A keyed hash of the program's words and variables, by which `replay` knows the runs of its user.
+    /// A keyed hash of the command and its variables, by which `replay` knows its user's runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seal: Option<String>,
 }

@@ -14,7 +14,7 @@ use crate::command::TimeNs;
 use crate::memory::Memory;
 use crate::raw::descriptors::borrow;
 use crate::raw::trace::{self, Stop, Waited};
-use crate::raw::watch::{Doing, doing};
+use crate::raw::watch::{Doing, TICK_MS, doing};
 
 /// A thread is looked at after so many ticks without a call.
 const PATIENCE_TICKS: u32 = 5;
@@ -22,11 +22,12 @@ const PATIENCE_TICKS: u32 = 5;
 /// So much processor time (in ticks) may pass without a call before a thread is said to spin:
 /// first, and once it has been said.
 const SPIN_TICKS: u64 = 30;
-const SPIN_AGAIN_TICKS: u64 = 1;
+const SPIN_AGAIN_TICKS: u64 = 2;
 
-/// Virtual time that a spinning thread is charged for a tick of CPU time. It is a little less than
-/// a tick, so a computation that meets a deadline in real time also meets it here.
-const SPIN_TICK_NS: TimeNs = 9_000_000;
+/// Virtual time that a spinning thread is charged for a time slice. It is constant, so that times
+/// are reproducible, and at most the CPU time of the slice, so that a computation that meets a
+/// deadline in real time also meets it here.
+const SPIN_NS: TimeNs = SPIN_AGAIN_TICKS * TICK_MS * 1_000_000;
 
 /// The kernel is asked again after this, doubling, up to [`RETRY_MOST_NS`].
 const RETRY_NS: TimeNs = 1_000_000;
@@ -111,8 +112,7 @@ impl World {
         let what = "it computes for long without any system call, and was interrupted at a moment \
                     that differs from run to run";
         self.ledger.lowers(Some(node), what);
-        // The long first slice is charged like one tick.
-        self.spend(id, before_ticks.map_or(1, |_| ticks) * SPIN_TICK_NS);
+        self.spend(id, SPIN_NS);
         let thread = self.thread_mut(id);
         thread.preempted_at_ticks = Some(last_ticks);
         thread.tried_at_turn = None;
