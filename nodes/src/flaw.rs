@@ -40,6 +40,7 @@ pub(crate) enum Flaw {
     ExecutesTwice,
     ReadsNull,
     MissesKeys,
+    RefusesCas,
     // Proxies of services.
     AsksLwwKv,
     DropsWrites,
@@ -53,6 +54,10 @@ pub(crate) enum Flaw {
     AcceptsStaleLeader,
     SkipsPrevLogTerm,
     CommitsPreviousTerm,
+    WinsWithMinority,
+    KeepsLeading,
+    AcksBeforeCommit,
+    UsesService,
     // kafka
     IgnoresCommits,
     ListsLogEnd,

@@ -20,8 +20,10 @@
 pub mod anomaly;
 mod anti_entropy;
 pub mod campaign;
+mod cas;
 mod echo;
 pub mod event;
+mod exercises;
 mod generator;
 mod kafka;
 mod key_pool;

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """A queue whose jobs come again until they are acknowledged."""
+import random
 import time
 
 import node
 
 visible_s = {}      # by job: from when on it is handed out
+acked = []
 
 
 @node.on
@@ -17,8 +19,13 @@ def enqueue(message):
 def receive(message):
     now_s = time.monotonic()
     job = next((job for job in visible_s if visible_s[job] <= now_s), None)
-    if job is not None:
-        hidden_ms = {"at-most-once": 1e12, "not-hidden": 0}.get(node.bug, node.settings["hidden_ms"])
+    if job is None and node.bug == "repeats-acked" and acked:
+        job = acked.pop()
+    elif job is None and node.bug == "invents-jobs" and random.random() < 0.2:
+        job = -random.randrange(1, 10**6)
+    elif job is not None:
+        wrong_ms = {"at-most-once": 1e12, "not-hidden": 0, "hides-too-long": 1000}
+        hidden_ms = wrong_ms.get(node.bug, node.settings["hidden_ms"])
         visible_s[job] = now_s + hidden_ms / 1000
     node.reply(message, job=job)
 
@@ -26,8 +33,9 @@ def receive(message):
 @node.on
 def ack(message):
     job = message["body"]["job"]
-    if job not in visible_s:
+    if job not in visible_s or node.bug == "refuses-acks" and random.random() < 0.2:
         return node.reply(message, type="error", code=20, text="no such job")
+    acked.append(job)
     if node.bug != "keeps-acked":
         del visible_s[job]
     node.reply(message, job=job)

@@ -19,6 +19,8 @@ def heartbeat(message):
 def status(message):
     limit_s = {"immortal": 1e9, "hasty": 0.05}.get(node.bug, node.settings["dead_after_ms"] / 1000)
     is_alive = {name: time.monotonic() - at <= limit_s for name, at in heard_s.items()}
+    if node.bug == "drops-dead":
+        is_alive = {name: True for name in is_alive if is_alive[name]}
     node.reply(message, nodes=[{"name": name, "alive": alive} for name, alive in is_alive.items()])
 
 

@@ -2,7 +2,7 @@
 """A Lamport clock."""
 import node
 
-clock = 0
+clock = 10**9 if node.bug == "head-start" else 0
 
 
 @node.on

@@ -1,25 +1,29 @@
 #!/usr/bin/env python3
 """Elects a leader as Raft does."""
+import math
 import random
 import time
 
 import node
 
 term, voted_for, state, heard_s = 0, None, "follower", 0.0
+SCALE = 4 if node.bug == "slow-heartbeats" else 1
 
 
 def see(other):
     """Whoever hears of a greater term follows it."""
     global term, voted_for, state
     if other > term or node.bug == "forgets-term" and other != term:
-        term, voted_for, state = other, None, "follower"
+        term, voted_for = other, None
+        if not (node.bug == "stays-leader" and state == "leader"):
+            state = "follower"
 
 
 def tick():
     if state == "leader":
         for name in node.others:
             node.send(name, type="append_entries", term=term)
-    elif time.monotonic() - heard_s > random.uniform(0.15, 0.4):
+    elif time.monotonic() - heard_s > SCALE * random.uniform(0.15, 0.4):
         stand()
 
 
@@ -52,7 +56,7 @@ def request_vote(message):
     is_free = voted_for in (None, asked["candidate"]) or node.bug == "votes-twice"
     granted = asked["term"] == term and is_free
     if granted:
-        voted_for, heard_s = asked["candidate"], time.monotonic()
+        voted_for, heard_s = asked["candidate"], max(heard_s, time.monotonic())
     node.reply(message, term=term, granted=granted)
 
 
@@ -61,17 +65,19 @@ def append_entries(message):
     global heard_s, state
     see(message["body"]["term"])
     if message["body"]["term"] == term:
-        heard_s, state = time.monotonic(), "follower"
+        state = "follower"
+        heard_s = {"loyal": math.inf, "restless": heard_s}.get(node.bug, time.monotonic())
 
 
 @node.on
 def get_state(message):
-    node.reply(message, state=state, term=term)
+    lie = {("boasts", "candidate"): "leader", ("modest", "leader"): "follower"}
+    node.reply(message, state=lie.get((node.bug, state), state), term=term)
 
 
 def start():
     random.seed(node.id)
-    node.every(0.05, tick)
+    node.every(SCALE * 0.05, tick)
 
 
 node.run(start)

@@ -9,7 +9,7 @@ leases = {}         # by key: the last token, and when its lease ends
 
 @node.on
 def acquire(message):
-    key = message["body"]["key"]
+    key = "" if node.bug == "one-lease" else message["body"]["key"]
     token, end_s = leases.get(key, (0, 0))
     if time.monotonic() < end_s:
         return node.reply(message, granted=False)

@@ -30,7 +30,7 @@ def acquire(message):
 @node.on
 def status(message):
     is_first = min(requests, key=lambda name: (requests[name], name)) == node.id
-    is_safe = replied >= set(node.others) or node.bug == "hasty"
+    is_safe = replied >= set(node.others) or node.bug in ("hasty", "no-replies")
     node.reply(message, holding=is_safe and (is_first or node.bug == "no-order"))
 
 
@@ -38,18 +38,22 @@ def status(message):
 def release(message):
     if "msg_id" in message["body"]:
         requests.pop(node.id, None)
-        tell("release")
+        tell("done" if node.bug == "no-release" else "release")
         node.reply(message)
     else:
         tick(message["body"]["ts"])
         requests.pop(message["src"], None)
 
 
+node.handlers["done"] = release
+
+
 @node.on
 def request(message):
     tick(message["body"]["ts"])
     requests[message["src"]] = message["body"]["ts"]
-    node.send(message["src"], type="reply", ts=tick())
+    if node.bug != "no-replies" or message["src"] != "n0":
+        node.send(message["src"], type="reply", ts=tick())
 
 
 @node.on

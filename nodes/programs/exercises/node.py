@@ -79,6 +79,8 @@ def run(start=None):
                 others = [name for name in all if name != id]
                 reply(message)
                 every(RETRY_S, ask_again)
+                if bug == "uses-service":
+                    send("lin-kv", type="read", key="state", msg_id=0)
                 if start:
                     start()
             elif "in_reply_to" in body:

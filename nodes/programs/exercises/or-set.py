@@ -14,6 +14,13 @@ def add(message):
     element = message["body"]["element"]
     tag = str(element) if node.bug == "two-phase" else f"{node.id}-{next(numbers)}"
     added[tag] = element
+    if node.bug == "waits-for-peer":
+        return node.ask(node.others[0], lambda _: node.reply(message), type="ping")
+    node.reply(message)
+
+
+@node.on
+def ping(message):
     node.reply(message)
 
 

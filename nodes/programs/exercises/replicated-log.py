@@ -32,11 +32,11 @@ def append(message):
         return node.reply(message, offset=seen[value]) if seen[value] is not None else None
     seen[value] = None
     log.append(value)
-    offset, copies = len(log) - 1, []
+    offset, copies = len(log) - 1 + (node.bug == "from-one"), []
 
     def stored(_=None):
         copies.append(1)
-        if len(copies) == 1:
+        if len(copies) == (1 if node.bug == "early" else max(1, len(node.all) // 2)):
             seen[value] = len(log) - 1 if node.bug == "late-offset" else offset
             node.reply(message, offset=seen[value])
 
@@ -48,8 +48,8 @@ def append(message):
 
 @at_n0
 def poll(message):
-    offset = message["body"]["offset"]
-    node.reply(message, value=log[offset] if offset < len(log) else None)
+    offset = message["body"]["offset"] - (node.bug == "from-one")
+    node.reply(message, value=log[offset] if 0 <= offset < len(log) else None)
 
 
 @node.on

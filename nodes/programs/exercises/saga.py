@@ -7,22 +7,26 @@ import node
 def begin(message):
     saga, steps, amount = (message["body"][key] for key in ("saga", "steps", "amount"))
 
+    if node.bug == "own-order":
+        steps = ["reserve", "charge", "ship"]
+
     def do(step):
-        if step == len(steps):
+        if step == len(steps) - (node.bug == "skips-last" and amount <= 1000):
             return node.reply(message, result="completed")
         ask(step, lambda answer: done(step, answer), type="do", amount=amount)
 
     def done(step, answer):
-        is_done = answer["body"]["type"] == "do_ok" or node.bug == "careless" and step < 2
+        is_done = answer["body"]["type"] == "do_ok" or node.bug == "careless"
         if is_done:
             do(step + 1)
         else:
-            undo(len(steps) - 1 if node.bug == "undoes-all" else step - 1)
+            first, end = node.bug == "keeps-first", len(steps) if node.bug == "undoes-all" else step
+            undo(sorted(range(first, end), reverse=node.bug != "undoes-forwards"))
 
-    def undo(step):
-        if step < (1 if node.bug == "keeps-first" else 0):
+    def undo(rest):
+        if not rest:
             return node.reply(message, result="aborted")
-        ask(step, lambda _: undo(step - 1), type="undo")
+        ask(rest[0], lambda _: undo(rest[1:]), type="undo")
 
     def ask(step, then, **body):
         helper = node.others[step % len(node.others)]
@@ -34,7 +38,7 @@ def begin(message):
 @node.on
 def do(message):
     body = message["body"]
-    fails = body["step"] == "charge" and body["amount"] > 1000
+    fails = body["step"] == "charge" and body["amount"] > (999 if node.bug == "low-limit" else 1000)
     node.reply(message, type="do_failed" if fails else "do_ok", saga=body["saga"], step=body["step"])
 
 

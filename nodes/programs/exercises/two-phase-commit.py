@@ -20,7 +20,8 @@ def begin(message):
         outcomes[txn] = "commit" if is_agreed else "abort"
         for place, name in enumerate(node.others):
             is_told = "commit" if node.bug == "split" and place == 0 else outcomes[txn]
-            node.ask(name, lambda _: None, type=is_told, txn=txn)
+            if node.bug != "silent-abort" or is_told == "commit":
+                node.ask(name, lambda _: None, type=is_told, txn=txn)
         node.reply(message, outcome="commit" if node.bug == "optimist" else outcomes[txn])
 
     for name in node.others:
@@ -31,7 +32,7 @@ def begin(message):
 
 def can_commit(txn):
     """Every node refuses some transactions."""
-    return (txn + int(node.id[1:])) % 7 != 0
+    return (txn + int(node.id[1:])) % 7 != 0 and (node.bug != "pessimist" or len(outcomes) < 3)
 
 
 @node.on

@@ -70,7 +70,10 @@ pub const NODES: &[NodeDef] = &[
     NodeDef {
         name: "raft",
         title: "The same as lin-kv, with the bugs of Raft",
-        new: |flaws| Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
+        new: |flaws| match flaws.has(Flaw::UsesService) {
+            true => Box::new(proxy::Proxy::new(flaws, Service::LinKv)),
+            false => Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
+        },
     },
     NodeDef {
         name: "kafka",

@@ -66,6 +66,9 @@ impl Node for Proxy {
         if self.flaws.has(Flaw::NoGossip) {
             request.insert("key".to_owned(), json!([ctx.node_id(), key]));
         }
+        if self.flaws.has(Flaw::RefusesCas) && message.kind == "cas" {
+            request.insert("from".to_owned(), Value::Null);
+        }
         if let Some(body) = self.shortcut(ctx, &message.kind, &key) {
             ctx.reply(message, &format!("{}_ok", message.kind), body);
         } else if let Some(msg_id) = message.msg_id {

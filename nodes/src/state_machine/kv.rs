@@ -59,6 +59,7 @@ impl StateMachine for Kv {
         let held = self.entries.get(&key);
         let held = match (self.flaws.0, kind(command)) {
             (Some(Flaw::IgnoresFrom), "cas") => held.map(|_| &command["from"]),
+            (Some(Flaw::RefusesCas), "cas") => held.map(|_| &Value::Null),
             (Some(Flaw::ReadsNull), "read") if self.reads.is_multiple_of(5) => Some(&Value::Null),
             (Some(Flaw::MissesKeys), "read") if self.reads.is_multiple_of(5) => None,
             _ => held,

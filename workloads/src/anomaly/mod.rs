@@ -58,6 +58,16 @@ n1 -> n0  request_vote_ok term 3 granted     (n1 votes for n0)
 n1 -> n2  request_vote_ok term 3 granted     <- a node has one vote in a term",
     },
     AnomalyDef {
+        name: "refused-cas",
+        meaning: "A compare-and-set was refused although its key held the expected value for the \
+                  whole operation. The usual causes are a comparison with a stale replica, and \
+                  error 20 or 22 for a conflict or a timeout. Use error 11 for those.",
+        example: "\
+c1 -> n0  write x 7           n0 -> c1  write_ok
+c1 -> n0  cas x from 7 to 8   n0 -> c1  error 22   <- x is 7
+c1 -> n0  read x              n0 -> c1  read_ok 7",
+    },
+    AnomalyDef {
         name: "side-channel",
         meaning: "A node showed a value that no chain of delivered messages can have brought it, so \
                   the nodes share something else: a file, memory, a socket, a lock. They stand for \

@@ -102,6 +102,16 @@ n0 -> n1  append_entries term 4 [entry 2 of term 2]   (now a majority has it)
 n0 -> n1  append_entries term 4 leader_commit 2       <- n4 may have entry 2 of term 3",
     },
     AnomalyDef {
+        name: "ack-before-commit",
+        meaning: "A node acknowledged a write or a cas before a majority had stored a log entry \
+                  for it, so the next leader can lose it. Respond when the entry is committed and \
+                  applied, not when it is appended.",
+        example: "\
+c1 -> n0  write x 7
+n0 -> n1  append_entries [term 2: write x 7]
+n0 -> c1  write_ok   <- no follower has responded yet",
+    },
+    AnomalyDef {
         name: "lost-commit",
         meaning: "A leader lacks an entry that was committed, or has another one in its place. \
                   The usual causes are votes that do not compare logs, and logs that do not \

@@ -76,6 +76,7 @@ fn passes(check: &CheckResult, options: &RunOptions, stats: &Stats) -> Option<St
             "one answer to each kind of request is enough there"
         }
         SIDE_CHANNEL => "its nodes may share files",
+        crate::cas::NAME => "it ignores operations that failed",
         "committed-offsets" => "its clients never use committed offsets",
         ISOLATION if options.workload == "txn-rw-register" && has_only(&["thin-air-read"]) => {
             "it lets a register read anything, such as 0 for null"

@@ -35,6 +35,8 @@ pub(super) enum Source {
     Range(i64, i64),
     OneOf(Vec<Value>),
     Always(Value),
+    /// The values in order, each for this many consecutive requests of a client.
+    Cycle(Vec<Value>, u64),
     /// The first, and in one of sixteen cases the second.
     Mostly(Box<[Self; 2]>),
 }
@@ -57,6 +59,7 @@ impl Source {
             (Value::String(text), ..) => text.as_str(),
             (Value::Array(all), ..) if !all.is_empty() => return Ok(Self::OneOf(all.clone())),
             (Value::Array(_), ..) => return Err("there is nothing to choose from".to_owned()),
+            _ if value.get("cycle").is_some() => return Self::cycle(value),
             (_, Some(mostly), Some(seldom)) => {
                 return Ok(Self::Mostly(Box::new([
                     Self::of(mostly)?,
@@ -87,6 +90,18 @@ impl Source {
         }
     }
 
+    fn cycle(table: &Value) -> Result<Self, String> {
+        match (&table["cycle"], table["repeat"].as_u64()) {
+            (Value::Array(values), Some(repeat @ 1..)) if !values.is_empty() => {
+                Ok(Self::Cycle(values.clone(), repeat))
+            }
+            _ => Err(
+                "expected a list and a count, as in { cycle = [\"a\", \"b\"], repeat = 10 }"
+                    .to_owned(),
+            ),
+        }
+    }
+
     /// The source of a variable that the file says nothing of.
     pub(super) fn usual(model: Option<ModelKind>, removes: bool, variable: &str) -> Self {
         match (variable, model) {
@@ -111,7 +126,7 @@ impl Source {
             Self::Key => json!("a"),
             Self::Index => json!(0),
             Self::Range(_, high) => json!(high),
-            Self::OneOf(values) => values[0].clone(),
+            Self::OneOf(values) | Self::Cycle(values, _) => values[0].clone(),
             Self::Always(value) => value.clone(),
             Self::Mostly(both) => both[0].example()?,
         })
@@ -159,12 +174,11 @@ impl Draws {
             Source::Number => self.values.number(slot).into(),
             Source::Text => self.values.text(slot, &key_of(known)).into(),
             Source::Phrase => phrase(random).into(),
-            Source::Count => (*self
-                .counts
-                .entry((slot, name))
-                .and_modify(|n| *n += 1)
-                .or_insert(1))
-            .into(),
+            Source::Count => self.count(slot, name).into(),
+            Source::Cycle(values, repeat) => {
+                let round = (self.count(slot, name) - 1) / repeat;
+                values[(round % values.len() as u64) as usize].clone()
+            }
             Source::Key => key(random.below(self.keys) as usize).into(),
             Source::Index => random.below(self.keys).into(),
             Source::Range(low, high) => {
@@ -180,6 +194,13 @@ impl Draws {
                 random,
             )?,
         })
+    }
+
+    /// Counts a draw of a client's variable, and returns its number, starting at 1.
+    fn count(&mut self, slot: usize, name: Name) -> u64 {
+        let count = self.counts.entry((slot, name)).or_default();
+        *count += 1;
+        *count
     }
 
     /// Remembers the variables of an operation that went well.

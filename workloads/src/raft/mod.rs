@@ -5,7 +5,7 @@
 //! It assumes no first index, no no-op entries, and no order among the threads of a node.
 //!
 //! - `message`, `calls`: the four messages, and which request a reply answers.
-//! - `elections`, `logs`, `commits`: the rules.
+//! - `elections`, `logs`, `commits`, `writes`: the rules.
 //!
 //! Its tests are in the zoo: a right Raft in every interleaving, and broken ones.
 
@@ -14,6 +14,7 @@ mod commits;
 mod elections;
 mod logs;
 mod message;
+mod writes;
 
 use checker::run::{Anomaly, CheckResult};
 use rustc_hash::FxHashMap;
@@ -26,6 +27,7 @@ use commits::Commits;
 use elections::Elections;
 use logs::Logs;
 use message::{Request, TYPES};
+use writes::Writes;
 
 /// Its monitors, by their names in workload files.
 pub(crate) const MONITORS: &[(&str, NewMonitor)] =
@@ -91,6 +93,7 @@ struct RaftMonitor {
     elections: Elections,
     logs: Logs,
     commits: Commits,
+    writes: Writes,
     /// For each of [`TYPES`], whether it was sent. If one is called otherwise, nothing is certain.
     was_sent: [bool; 4],
     /// The first wrong message, or why there is no verdict.
@@ -106,6 +109,7 @@ impl RaftMonitor {
             elections: Elections::new(names.len()),
             logs: Logs::new(names.len()),
             commits: Commits::new(names.len()),
+            writes: Writes::new(names.len()),
             was_sent: [false; 4],
             end: None,
         }
@@ -136,6 +140,7 @@ impl RaftMonitor {
             _ if self.end.is_some() => Ok(()),
             (false, true) => {
                 let (request, ops) = Request::read(&fields, is_vote)?;
+                self.writes.on_request(id, &request);
                 let judged = self.on_request(src, id, &request, &ops);
                 judged.map_err(|breach| breach.after([[id; 2]]))
             }
@@ -206,7 +211,10 @@ impl RaftMonitor {
             };
             match (is_yes, request.is_vote()) {
                 (true, true) => self.elections.count_vote(act, caller),
-                (true, false) => self.commits.count_match(act, request.last()),
+                (true, false) => {
+                    self.commits.count_match(act, request.last());
+                    self.writes.on_accept(node, request.last());
+                }
                 (false, _) if to.is_certain => self.logs.refuses(node, request),
                 (false, _) => {}
             }
@@ -249,6 +257,7 @@ impl Monitor for RaftMonitor {
                     )));
                 }
             }
+            Event::Complete(op) if self.end.is_none() => self.writes.on_complete(op),
             Event::Node(event) if matches!(event.kind, NodeEventKind::Killed) => {
                 if let Some(node) = number(&event.node) {
                     self.elections.killed(node);
@@ -266,7 +275,9 @@ impl Monitor for RaftMonitor {
     fn finish(&mut self) -> CheckResult {
         let (terms, entries) = (self.elections.term_count(), self.commits.count());
         let missing = self.missing_type();
-        let result = match (self.end.take(), missing) {
+        // A wrong message, such as a commit by a minority, is the cause of an early response.
+        let end = self.end.take().or(self.writes.violation.take().map(Ok));
+        let result = match (end, missing) {
             (Some(Err(doubt)), _) => CheckResult::unknown(NAME, doubt),
             (_, Some(kind)) => CheckResult::unknown(
                 NAME,

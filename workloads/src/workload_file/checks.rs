@@ -73,6 +73,8 @@ pub(super) fn add_named(
         vector_kv::MONITORS,
         anti_entropy::MONITORS,
         crate::raft::MONITORS,
+        crate::cas::MONITORS,
+        crate::exercises::MONITORS,
     ];
     for (name, check) in file.in_order("check", &written.check) {
         let at = &mut file.at(&format!("check.{name}"));

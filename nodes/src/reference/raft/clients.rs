@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::log::{Op, OpId};
 use super::{FORWARD, Raft, Role, majority};
-use crate::state_machine::{Response, StateMachine, command};
+use crate::state_machine::{Kv, Response, StateMachine, command};
 use crate::zoo::Flaw;
 use crate::{Context, Handled, Message};
 
@@ -120,6 +120,10 @@ impl<M: StateMachine> Raft<M> {
         } else if let Some(response) = self.responses.get(&op.id) {
             self.respond(ctx, op.id, response.clone());
         } else if leader.proposed.insert(op.id.clone()) || self.flaws.has(Flaw::ExecutesTwice) {
+            if self.flaws.has(Flaw::AcksBeforeCommit) && op.command["type"] == "write" {
+                let response = Kv::default().respond(&op.command);
+                self.respond(ctx, op.id.clone(), response);
+            }
             self.append(ctx, Some(op));
         }
     }

@@ -84,7 +84,8 @@ impl<M: StateMachine> Raft<M> {
     }
 
     fn count_votes(&mut self, ctx: &mut Context) {
-        if matches!(&self.role, Role::Candidate(voters) if voters.len() + 1 >= majority(ctx)) {
+        let quorum = majority(ctx) - usize::from(self.flaws.has(Flaw::WinsWithMinority));
+        if matches!(&self.role, Role::Candidate(voters) if voters.len() + 1 >= quorum) {
             self.lead(ctx);
         }
     }

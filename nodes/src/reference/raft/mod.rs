@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use crate::state_machine::{Response, StateMachine};
-use crate::zoo::Flaws;
+use crate::zoo::{Flaw, Flaws};
 use crate::{Context, Handled, Message, Node};
 use clients::Requests;
 use log::{Log, OpId};
@@ -95,7 +95,9 @@ impl<M: StateMachine> Raft<M> {
             && term > self.log.term()
         {
             self.log.set_term(ctx, term, None);
-            self.assume(ctx, Role::Follower(None));
+            if !(self.flaws.has(Flaw::KeepsLeading) && matches!(self.role, Role::Leader(_))) {
+                self.assume(ctx, Role::Follower(None));
+            }
         }
     }
 }
