@@ -4,6 +4,7 @@
 #[path = "../exercises/desk.rs"]
 #[expect(dead_code, reason = "shared with the tests of exercises")]
 mod desk;
+mod exercises;
 mod limits;
 mod replay;
 mod requirements;

@@ -24,6 +24,11 @@ const OVERLAPPING: &[(&str, &str)] = &[
     // A sync compares digests, and a digest counts the elements of earlier syncs.
     ("anti-entropy", "equal-digests"),
     ("anti-entropy", "union"),
+    // A second leader has no majority, or a node has voted twice.
+    ("raft", "one-leader"),
+    // A stale copy also refuses a `cas` from the current value, or provokes one from a stale value.
+    ("lin-kv", "one-store"),
+    ("lin-kv", "fresh-reads"),
 ];
 
 fn workloads() -> impl Iterator<Item = &'static Workload> {
@@ -59,18 +64,27 @@ fn graded_runs(workload: &Workload) -> Vec<RunOptions> {
     }
 }
 
-/// Returns whether a run has the check, the faults and the nodes that expose a bug.
+/// Returns whether a run has the check, the main fault and the nodes that expose a bug.
 fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
     run.has_check(check)
         && run.node_count >= bug.node_count
-        && bug.nemesis.iter().all(|fault| run.nemesis.contains(fault))
+        && bug
+            .nemesis
+            .iter()
+            .take(1)
+            .all(|fault| run.nemesis.contains(fault))
 }
 
 /// Returns whether a simulated run of the bug fails the requirement's check and, unless the
 /// requirement is in [`OVERLAPPING`], no other check of the workload.
 fn exposes(run: &RunOptions, seed: u64, workload: &Workload, requirement: &Requirement) -> bool {
     let bug = requirement.bug.as_ref().map(|bug| bug.name);
-    let report = simulate(workload.name, bug, Seed(seed), run.clone(), &mut |_| {});
+    let may_overlap = OVERLAPPING.contains(&(workload.name, requirement.name));
+    let run = RunOptions {
+        stop_on_violation: run.stop_on_violation && !may_overlap,
+        ..run.clone()
+    };
+    let report = simulate(workload.name, bug, Seed(seed), run, &mut |_| {});
     let checks = report.expect("the run starts").checks;
     let has_failed = |name: &str| {
         let mut checks = checks.iter();
@@ -78,8 +92,7 @@ fn exposes(run: &RunOptions, seed: u64, workload: &Workload, requirement: &Requi
     };
     let names = workload.checks.iter().map(|check| check.name);
     let mut others = names.filter(|name| *name != requirement.check);
-    has_failed(requirement.check)
-        && (OVERLAPPING.contains(&(workload.name, requirement.name)) || !others.any(has_failed))
+    has_failed(requirement.check) && (may_overlap || !others.any(has_failed))
 }
 
 #[test]
