@@ -31,8 +31,7 @@ def hint(message):
 
 
 def start():
-    points = range(1 if node.bug == "one-point" else 50)
-    ring.extend(sorted((place(f"{name}#{number}"), name) for name in node.all for number in points))
+    ring.extend(sorted((place(f"{name}#{number}"), name) for name in node.all for number in range(50)))
 
 
 node.run(start)
