@@ -4,6 +4,7 @@ use super::outcome::{Judgement, UnsupportedOp};
 use super::replicated::set::Conflict;
 use super::replicated::{by_key, counter, grow_set, register, set};
 use super::{ModelKind, Settings, level_report, transactions};
+use crate::EventKind;
 use crate::levels::{Isolation, Level};
 use crate::recorded::{History, Val};
 use crate::search::Budget;
@@ -64,7 +65,7 @@ impl Guarantee {
         Err(format!("a {model} is judged as {known}, not as {level}"))
     }
 
-    /// Judges a history.
+    /// Judges a history. One in which no operation succeeded is never valid.
     ///
     /// Takes the time of a near-linear rule where one applies, and of a search otherwise, which the
     /// budget bounds.
@@ -72,6 +73,19 @@ impl Guarantee {
     /// # Errors
     /// When the model has no such operation.
     pub fn judge(
+        self,
+        settings: &Settings,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Result<Judgement, UnsupportedOp> {
+        let mut judgement = self.dispatch(settings, history, budget)?;
+        if !history.ops.iter().any(|op| op.end == EventKind::Ok) {
+            judgement.doubt = Some("Nothing was checked: no operation succeeded.".to_owned());
+        }
+        Ok(judgement)
+    }
+
+    fn dispatch(
         self,
         settings: &Settings,
         history: &History,
