@@ -67,4 +67,4 @@ pub use registry::{
     built_in_workloads, load_workload, workload_by_name, workload_names, workload_of,
 };
 pub use side_channel::SIDE_CHANNEL;
-pub use workload::{Bug, CheckDef, Guaranteed, Requirement, Workload};
+pub use workload::{AvailabilityRule, Bug, CheckDef, Guaranteed, Requirement, Workload};

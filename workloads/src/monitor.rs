@@ -50,12 +50,6 @@ pub trait Monitor<R = CheckResult>: Send {
         true
     }
 
-    /// Whether it waits for something that even a node without peers may show later, so that final
-    /// reads go on although no messages pass between nodes.
-    fn awaits_timers(&self) -> bool {
-        false
-    }
-
     /// The run is over.
     fn finish(&mut self) -> R;
 }

@@ -43,7 +43,8 @@ pub struct RunOptions {
     pub nemesis_interval: f64,
     /// Which neighbours the broadcast workload gives to nodes.
     pub topology: Topology,
-    /// The share of operations that must succeed: `total`, or a number from 0 to 1.
+    /// The share of all operations that must succeed, even during faults: `total`, or a number from
+    /// 0 to 1. Replaces the workload's availability rule.
     pub availability: Option<Availability>,
     /// How many keys are in use at a time, where a workload has keys.
     pub key_count: Option<usize>,
@@ -83,7 +84,7 @@ pub struct RunOptions {
     pub explore: Option<u32>,
     /// Whether the run ends as soon as a violation is certain.
     pub stop_on_violation: bool,
-    /// Checks of the workload that are not made: rules that do not count here.
+    /// Checks to skip: the workload's own, `progress`, `availability` or `side-channel`.
     pub without: Vec<String>,
 }
 

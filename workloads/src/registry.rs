@@ -101,6 +101,9 @@ pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileEr
         .unwrap_or(path)
         .trim_end_matches(".toml");
     let mut workload = workload_file::read(name, text, &workload_by_name)?;
+    workload.base = workload
+        .base
+        .or(workload_names().find(|name| *name == path));
     workload.options.workload = path.to_owned();
     workload.options.workload_text = (!FILES.contains(&(path, text))).then(|| text.into());
     let workload = &*Box::leak(Box::new(workload));

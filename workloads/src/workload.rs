@@ -1,6 +1,9 @@
 //! What a workload is: the messages of clients, and what judges the answers.
 
+use std::collections::BTreeMap;
+
 use checker::recorded::Values;
+use checker::run::Operation;
 use checker::{Guarantee, Level, Settings};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -35,6 +38,10 @@ pub struct Workload {
     pub requirements: Vec<Requirement>,
     /// The exceptions and delays for `check-suite`. A file that extends it does not inherit them.
     pub variants: VariantTables,
+    /// The requests that nodes must complete.
+    pub availability: AvailabilityRule,
+    /// The built-in workload whose messages it uses: the one that it extends, or itself.
+    pub(crate) base: Option<&'static str>,
     pub(crate) operations: &'static Operations,
     /// Clients that remember a protocol of their own; `operations` are only examples then.
     pub(crate) clients: Option<NewGenerator>,
@@ -107,12 +114,18 @@ impl Workload {
         })
     }
 
-    /// Whether these are checks of this workload.
+    /// Returns the names of the checks that `--without` can skip.
+    pub fn optional_checks(&self) -> impl Iterator<Item = &'static str> + Clone {
+        let own = self.checks.iter().map(|check| check.name);
+        own.chain(["progress", "availability", "side-channel"])
+    }
+
+    /// Whether these are checks that `--without` can skip.
     ///
     /// # Errors
     /// A sentence about the first that is none, with the nearest ones.
     pub fn has_checks(&self, names: &[String]) -> Result<(), String> {
-        let known = || self.checks.iter().map(|check| check.name);
+        let known = || self.optional_checks();
         let stranger = names
             .iter()
             .find(|name| !known().any(|check| check == *name));
@@ -132,6 +145,37 @@ pub struct Requirement {
     /// A bug that breaks this requirement and no other. An inherited requirement keeps the bug of
     /// the extended workload.
     pub bug: Option<Bug>,
+}
+
+/// The error code of a transaction that was aborted because of a conflict.
+pub(crate) const TXN_CONFLICT: i64 = 30;
+
+/// The requests that nodes must complete, as set by `[availability]` in a workload file.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AvailabilityRule {
+    /// The share of the requests of each kind that a node must complete, from 0 (off) to 1.
+    pub threshold: f64,
+    /// Whether running nodes must also complete requests during faults.
+    pub under_faults: bool,
+    /// By function in the history: the error codes that are legitimate refusals.
+    pub(crate) refusals: BTreeMap<&'static str, Vec<i64>>,
+}
+
+impl AvailabilityRule {
+    /// Whether an operation succeeded or was legitimately refused.
+    pub(crate) fn is_completed(&self, op: &Operation) -> bool {
+        let Some(error) = &op.completion.error else {
+            return true;
+        };
+        let codes = self.refusals.get(op.invocation.f.as_str());
+        match error.name.as_str() {
+            // A `fail` pattern of the file, a stale put, or a lease that was granted too late.
+            "refused" | "rejected" | "expired" => op.is_fail(),
+            _ => codes
+                .zip(error.code)
+                .is_some_and(|(codes, code)| codes.contains(&code)),
+        }
+    }
 }
 
 /// One check of a workload.

@@ -184,6 +184,9 @@ pub(crate) struct GradeArgs {
     #[command(flatten)]
     pub(super) recipe: Recipe,
 
+    #[command(flatten)]
+    pub(super) strictness: super::strictness::Strictness,
+
     /// The node program and where results go.
     #[command(flatten)]
     pub(super) program: ProgramArgs,

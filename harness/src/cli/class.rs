@@ -30,12 +30,13 @@ pub(super) fn run(
     output: &Output,
 ) -> Result<Exit, Failure> {
     // Validates the suite first, so that its errors are not repeated in every row.
-    Subject {
+    let mut request = Subject {
         program: Some(Program::new("", &[])),
         dir: Some(".".into()),
         ..subject.clone()
     }
     .request(suite.clone())?;
+    super::suite::apply(&args.strictness, &mut request)?;
     let out = args.program.out.clone();
     let entries = entries(all, out.as_deref().unwrap_or(Path::new(super::store::RUNS)))?;
     let dir = out.map_or_else(
@@ -157,6 +158,7 @@ fn job(args: &GradeArgs, subject: &Subject, submission: &Path, dir: PathBuf) -> 
         recipe: args.recipe.clone(),
         args: args.program.args.clone(),
         verify: subject.verify,
+        strictness: args.strictness.clone(),
     };
     Job {
         dir,

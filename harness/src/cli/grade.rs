@@ -37,12 +37,14 @@ pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
         return super::class::run(args, all, &suite, &subject, output);
     }
     let mut request = subject.request(suite.clone())?;
+    suite::apply(&args.strictness, &mut request)?;
     request.replay = grade_command(
         request.program.as_ref(),
         request.programs.as_deref(),
         seed,
         &args.suite,
         &args.item,
+        &args.strictness.to_flags(),
     );
     request.dir = match &args.program.out {
         Some(out) => out.clone(),

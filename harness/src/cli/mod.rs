@@ -30,6 +30,7 @@ mod schema;
 mod serve;
 mod shrink;
 mod store;
+mod strictness;
 mod suite;
 mod test;
 mod worker;

@@ -2,9 +2,9 @@
 
 use clap::Args;
 use workloads::RunOptions;
-use workloads::options::{
-    Availability, Concurrency, ConsistencyModels, Fault, LatencyDist, Topology,
-};
+use workloads::options::{Concurrency, ConsistencyModels, Fault, LatencyDist, Topology};
+
+use super::strictness::Strictness;
 
 /// One flag for each field of [`RunOptions`]; what is not given keeps its default.
 #[derive(Debug, Args)]
@@ -62,10 +62,6 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "SHAPE")]
     topology: Option<Topology>,
 
-    /// The share of operations that must succeed: total, or a number from 0 to 1.
-    #[arg(long, value_name = "SHARE")]
-    availability: Option<Availability>,
-
     /// How many keys are in use at a time, where a workload has keys.
     #[arg(long, value_name = "N")]
     key_count: Option<usize>,
@@ -105,10 +101,6 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "MS")]
     init_timeout: Option<u64>,
 
-    /// The longest wait for nodes to agree before the last final reads, in seconds. [default: 10]
-    #[arg(long, value_name = "S", allow_negative_numbers = true)]
-    recovery: Option<f64>,
-
     /// The most messages between nodes per operation that are accepted.
     #[arg(long, value_name = "X", allow_negative_numbers = true)]
     max_msgs_per_op: Option<f64>,
@@ -121,10 +113,6 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "MS", allow_negative_numbers = true)]
     max_latency_max: Option<f64>,
 
-    /// Pass what Maelstrom would pass, and only note lines on stdout that are no messages.
-    #[arg(long)]
-    lenient: bool,
-
     /// Run threads in an order drawn from the seed, giving way at one in N system calls, to find
     /// what a fair order never shows; with --test-count, another order each time (virtual time
     /// only). N is 8 when it is not given.
@@ -135,12 +123,11 @@ pub(crate) struct RunFlags {
     #[arg(long)]
     stop_on_violation: bool,
 
-    /// Checks of the workload that are not made, as a comma list.
-    #[arg(long, value_name = "CHECKS", value_delimiter = ',')]
-    without: Vec<String>,
-
     #[command(flatten)]
     _jepsen: JepsenFlags,
+
+    #[command(flatten)]
+    strictness: Strictness,
 }
 
 /// Flags that Maelstrom inherits from Jepsen and that mean nothing there either.
@@ -175,7 +162,7 @@ impl RunFlags {
     pub(super) fn options(&self, default: Option<&RunOptions>) -> RunOptions {
         let default = default.cloned().unwrap_or_default();
         let named = Some(self.nodes.len()).filter(|count| *count > 0);
-        RunOptions {
+        let mut options = RunOptions {
             workload: self.workload.clone(),
             workload_text: default.workload_text,
             node_count: self.node_count.or(named).unwrap_or(default.node_count),
@@ -190,7 +177,6 @@ impl RunFlags {
                 .map_or(default.nemesis, |f| f.0.clone()),
             nemesis_interval: self.nemesis_interval.unwrap_or(default.nemesis_interval),
             topology: self.topology.unwrap_or(default.topology),
-            availability: self.availability.or(default.availability),
             key_count: self.key_count.or(default.key_count),
             max_writes_per_key: self
                 .max_writes_per_key
@@ -206,15 +192,15 @@ impl RunFlags {
             service_failure: self.service_failure.unwrap_or(default.service_failure),
             timeout: self.timeout.unwrap_or(default.timeout),
             init_timeout: self.init_timeout.unwrap_or(default.init_timeout),
-            recovery: self.recovery.unwrap_or(default.recovery),
             max_msgs_per_op: self.max_msgs_per_op.or(default.max_msgs_per_op),
             max_latency_median: self.max_latency_median.or(default.max_latency_median),
             max_latency_max: self.max_latency_max.or(default.max_latency_max),
-            lenient: self.lenient || default.lenient,
             explore: self.explore.or(default.explore),
             stop_on_violation: self.stop_on_violation || default.stop_on_violation,
-            without: [default.without, self.without.clone()].concat(),
-        }
+            ..default
+        };
+        self.strictness.apply(&mut options);
+        options
     }
 }
 

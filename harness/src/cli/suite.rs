@@ -10,6 +10,7 @@ use workloads::scenario::Scenario;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{workload_by_name, workload_file, workload_names};
 
+use super::strictness::Strictness;
 use super::{Failure, cluster, workload};
 use crate::grade::GradeRequest;
 use crate::run::Clock;
@@ -217,6 +218,20 @@ impl Subject {
         }
         subject.nested(inner, depth + 1)
     }
+}
+
+/// Applies `--lenient` and its relatives to every run of a grading, including nested suites.
+pub(super) fn apply(strictness: &Strictness, request: &mut GradeRequest) -> Result<(), Failure> {
+    let (mut runs, mut pending) = (Vec::new(), vec![request]);
+    while let Some(request) = pending.pop() {
+        for item in &mut request.suite.items {
+            if let ItemKind::Run(run) = &mut item.kind {
+                runs.push(&mut run.options);
+            }
+        }
+        pending.extend(request.parts.values_mut());
+    }
+    strictness.apply_all(runs)
 }
 
 fn is_cluster(item: &Item) -> bool {

@@ -17,6 +17,7 @@ use super::Failure;
 use super::interrupt::Interrupts;
 use super::limit_flags::LimitFlags;
 use super::output::Output;
+use super::strictness::Strictness;
 use super::suite::{self, Subject};
 use crate::batch::{Recipe, Unusable, join_pool};
 use crate::grade::{grade, ungraded};
@@ -62,6 +63,7 @@ pub(super) struct GradeTask {
     pub(super) recipe: Recipe,
     pub(super) args: Vec<String>,
     pub(super) verify: bool,
+    pub(super) strictness: Strictness,
 }
 
 pub(super) fn run(command: i32, dir: &Path, output: &Output) -> Result<Exit, Failure> {
@@ -195,6 +197,7 @@ impl Job {
             Err(why) => ungraded(&suite, why.verdict(), why.cause, &why.note),
             Ok(()) => {
                 let mut request = subject.request(suite)?;
+                suite::apply(&task.strictness, &mut request)?;
                 request.dir.clone_from(&self.dir);
                 request.replay = grade_command(
                     request.program.as_ref(),
@@ -202,6 +205,7 @@ impl Job {
                     self.seed,
                     &task.suite,
                     &task.items,
+                    &task.strictness.to_flags(),
                 );
                 GradeDocument {
                     bin: vec![task.submission.display().to_string()],

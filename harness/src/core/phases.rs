@@ -1,9 +1,9 @@
 //! The phases of a run, and when one ends and the next begins.
 //!
 //! Boot (start and `init`) → set-up → main → recovery (everything healed, open operations ended)
-//! → final passes → done. Final passes are repeated until every node has answered and the replicas
-//! have converged, or until waiting cannot change anything, or until the recovery limit: a network
-//! that is silent for a moment proves nothing, because a node may retry only once a second.
+//! → final passes → done. Final passes are repeated until every node has responded and the replicas
+//! have converged, or until the recovery deadline. A silent network proves nothing, because a node
+//! may gossip only every few seconds.
 
 use checker::run::Operation;
 use protocol::Service;
@@ -42,8 +42,10 @@ pub(super) enum Phase {
 pub(super) struct FinalPass {
     pass: u32,
     round: u32,
-    /// No further pass begins after this time.
+    /// The recovery deadline. The last pass begins at this time, or as soon after it as possible.
     limit_ns: TimeNs,
+    /// Whether this pass began at or after the deadline.
+    is_last: bool,
 }
 
 /// The pause after the first pass; it doubles with every pass.
@@ -95,6 +97,7 @@ impl Core<'_> {
                     pass: 0,
                     round: 0,
                     limit_ns,
+                    is_last: false,
                 };
                 match self.reads_would_heal() {
                     true => Phase::Wait {
@@ -137,8 +140,9 @@ impl Core<'_> {
     }
 
     /// Begins the operations of a round; a round without any ends the pass.
-    fn next_round(&mut self, pass: FinalPass) -> Phase {
+    fn next_round(&mut self, mut pass: FinalPass) -> Phase {
         if pass.round == 0 {
+            pass.is_last = self.now_ns >= pass.limit_ns;
             self.unanswered = 0;
         }
         let mut any = false;
@@ -163,34 +167,20 @@ impl Core<'_> {
         self.unanswered += u64::from(is_unanswered && !self.nodes[node].is_gone());
     }
 
-    fn after_pass(&mut self, mut pass: FinalPass) -> Phase {
-        // A first pass through long logs can outlast the limit, and must not be the only one.
-        if pass.pass == 0 && self.checks.awaits_timers() {
-            pass.limit_ns = self.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
-        }
-        let has_converged = self.unanswered == 0 && self.checks.has_converged();
-        let is_over = pass.round == 0 || has_converged || self.waiting_is_useless(pass);
-        if is_over && !self.checks.awaits_message() {
+    fn after_pass(&mut self, pass: FinalPass) -> Phase {
+        let has_converged = || self.unanswered == 0 && self.checks.has_converged();
+        let is_settled = || (pass.round == 0 || has_converged()) && !self.checks.awaits_message();
+        if pass.is_last || self.all_lost() || is_settled() {
             return Phase::Done;
         }
         let pause_ns = (FIRST_PAUSE_NS << pass.pass.min(8)).min(LONGEST_PAUSE_NS);
-        let at_ns = self.now_ns + pause_ns;
-        if at_ns > pass.limit_ns {
-            return Phase::Done;
-        }
+        let at_ns = (self.now_ns + pause_ns).min(pass.limit_ns).max(self.now_ns);
         let next = FinalPass {
             pass: pass.pass + 1,
             round: 0,
             ..pass
         };
         Phase::Wait { next, at_ns }
-    }
-
-    /// Nodes that never sent each other anything will not begin now. The second pass counts what
-    /// the first one brought about (a workload may carry state between nodes itself).
-    fn waiting_is_useless(&self, pass: FinalPass) -> bool {
-        let nodes_are_silent = pass.pass >= 1 && self.recorder.between_nodes == 0;
-        self.all_lost() || nodes_are_silent && self.unanswered == 0
     }
 
     /// The run is stopped from outside.

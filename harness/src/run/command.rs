@@ -19,7 +19,7 @@ pub fn program_words(program: &Program) -> Vec<String> {
         .collect()
 }
 
-/// `splitbrain grade ...` with the same seed.
+/// `splitbrain grade ...` with the same seed. `flags` is shell text with a leading space.
 #[must_use]
 pub fn grade_command(
     program: Option<&Program>,
@@ -27,9 +27,10 @@ pub fn grade_command(
     seed: Seed,
     suite: &str,
     items: &[String],
+    flags: &str,
 ) -> String {
     let only = items.iter().map(|id| format!(" --item {}", quoted(id)));
-    let what = quoted(suite) + &only.collect::<String>();
+    let what = quoted(suite) + &only.collect::<String>() + flags;
     again_command(("grade", &what), program, dir, seed)
 }
 
@@ -103,6 +104,10 @@ fn flags(options: &RunOptions) -> Vec<String> {
     let mut words = Vec::new();
     for (key, value) in fields(options) {
         if key == "workload" || defaults.get(&key) == Some(&value) {
+            continue;
+        }
+        if key == "lenient" && value == false {
+            words.push("--strict".to_owned());
             continue;
         }
         words.push(format!("--{}", key.replace('_', "-")));

@@ -1,6 +1,7 @@
 //! Verdicts for programs that are not in the zoo: lazy programs must lose points, unusual correct
 //! programs must keep them, and explanations must be true. The programs are in `programs/`.
 
+mod availability;
 #[path = "../exercises/desk.rs"]
 #[expect(dead_code, reason = "shared with the tests of exercises")]
 mod desk;

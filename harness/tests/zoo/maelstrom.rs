@@ -6,14 +6,12 @@ use workloads::RunOptions;
 use super::trial::{options, run, verdict};
 
 /// Workload, bug, and the verdict with `--lenient`.
-const HOLES: [(&str, &str, Verdict); 11] = [
+const HOLES: [(&str, &str, Verdict); 10] = [
     ("broadcast", "list-not-set", Verdict::Valid),
     ("broadcast", "invents-element", Verdict::Valid),
     ("broadcast", "first-is-deaf", Verdict::Valid),
     ("g-counter", "overshoots-briefly", Verdict::Valid),
     ("g-counter", "counts-refused", Verdict::Valid),
-    // A run that has tested nothing never passes.
-    ("g-counter", "stops-reading", Verdict::Unknown),
     ("lin-kv", "reads-null", Verdict::Valid),
     ("lin-kv", "misses-keys", Verdict::Valid),
     ("kafka", "ignores-commits", Verdict::Valid),
@@ -54,6 +52,8 @@ fn what_maelstrom_fails_also_fails_leniently() {
         ("echo", "skips-every-tenth"),
         ("broadcast", "no-gossip"),
         ("g-counter", "local-only"),
+        // Maelstrom passes this one, but it does no real work.
+        ("g-counter", "stops-reading"),
         ("lin-kv", "cached-reads"),
         ("kafka", "polls-behind"),
         ("txn-rw-register", "first-write-stays"),

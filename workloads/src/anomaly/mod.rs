@@ -343,7 +343,7 @@ c1 -> n0  digest                   n0 -> c1  digest_ok \"a0f1\" count 2   <- 9 i
     AnomalyDef {
         name: "no-answer",
         meaning: "Requests got no answer although the node was there and nothing was broken: all \
-                  requests of a kind, the last ones of a node, or one while no fault was active. \
+                  requests of a kind, or the last ones of a node. \
                   The usual causes are output that is not flushed, a handler that waits for \
                   another node without end, and a lock that is never released.",
         example: "\
@@ -365,14 +365,16 @@ c1 -> n0  read    n0 -> c1  error 11 \"no leader\"   <- there is still none",
     },
     AnomalyDef {
         name: "unavailable",
-        meaning: "A smaller share of the operations succeeded than --availability demands, or a \
-                  scenario's `availability`. The usual cause is a node that asks others before it \
-                  answers and cannot while they are out of reach.",
+        meaning: "Too many requests failed or timed out. Without faults, a node must complete nearly \
+                  all requests of each kind. Some workloads require this during faults too, and \
+                  --availability sets a share of all requests. The usual causes are a handler that \
+                  returns an error or sends no response, and a node that waits for another node \
+                  during a partition.",
         example: "\
---availability total
 (n0 is cut off from n1)
-c1 -> n0  generate
-(five seconds later) c1 gives up   <- 119 of 120 succeeded",
+c1 -> n0  add 3
+n0 -> n1  forward add 3   (dropped)
+(five seconds later) c1 times out   <- every node must accept adds",
     },
     AnomalyDef {
         name: "too-many-messages",

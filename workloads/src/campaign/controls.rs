@@ -53,6 +53,7 @@ pub(super) fn usual(given: &RunOptions, must: Verdict) -> Option<Cell> {
             max_latency_median: None,
             max_latency_max: None,
             without: Vec::new(),
+            lenient: false,
             ..given.clone()
         },
         // The programs of exercises promise nothing beyond their own options.

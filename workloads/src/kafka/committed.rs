@@ -153,10 +153,6 @@ impl Monitor for CommittedCheck {
         !self.keys.values().any(Commits::is_lost)
     }
 
-    fn awaits_timers(&self) -> bool {
-        !self.has_converged()
-    }
-
     fn finish(&mut self) -> CheckResult {
         let mut findings = Findings::new();
         for (key, commits) in &self.keys {

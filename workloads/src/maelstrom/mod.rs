@@ -10,9 +10,9 @@ use checker::recorded::History;
 use checker::run::CheckResult;
 use checker::{Guarantee, ModelKind, Settings, Verdict};
 
-use crate::options::RunOptions;
 use crate::run_checks::Stats;
 use crate::side_channel::SIDE_CHANNEL;
+use crate::workload::Workload;
 
 /// The workloads that Maelstrom has.
 const WORKLOADS: [&str; 10] = [
@@ -34,9 +34,9 @@ pub(crate) const PASSES: &str = "maelstrom_passes";
 /// The check of transactions. It cannot pass as long as cycles are not looked for.
 const ISOLATION: &str = "isolation";
 
-/// Whether a run is of one of Maelstrom's workloads.
-pub(crate) fn has_workload(options: &RunOptions) -> bool {
-    options.workload_text.is_none() && WORKLOADS.contains(&options.workload.as_str())
+/// Whether a workload is one of Maelstrom's, or extends one.
+pub(crate) fn has_workload(workload: &Workload) -> bool {
+    workload.base.is_some_and(|base| WORKLOADS.contains(&base))
 }
 
 /// Why Maelstrom passes a history that breaks its guarantee, if it does.
@@ -57,13 +57,13 @@ pub(crate) fn passes_history(
 }
 
 /// Why Maelstrom passes a run in which this check has failed, if it does.
-fn passes(check: &CheckResult, options: &RunOptions, stats: &Stats) -> Option<String> {
+fn passes(check: &CheckResult, workload: &str, stats: &Stats) -> Option<String> {
     let has_only = |kinds: &[&str]| {
         let mut anomalies = check.anomalies.iter();
         anomalies.all(|anomaly| kinds.contains(&anomaly.kind.as_str()))
     };
     // Its check `stats` wants one success of each function; `echo` wants nothing else.
-    let may_time_out = options.workload != "echo" && stats.by_f.values().all(|f| f.ok > 0);
+    let may_time_out = workload != "echo" && stats.by_f.values().all(|f| f.ok > 0);
     let unreadable = [
         "missing-in-reply-to",
         "bad-in-reply-to",
@@ -78,7 +78,7 @@ fn passes(check: &CheckResult, options: &RunOptions, stats: &Stats) -> Option<St
         SIDE_CHANNEL => "its nodes may share files",
         crate::cas::NAME => "it ignores operations that failed",
         "committed-offsets" => "its clients never use committed offsets",
-        ISOLATION if options.workload == "txn-rw-register" && has_only(&["thin-air-read"]) => {
+        ISOLATION if workload == "txn-rw-register" && has_only(&["thin-air-read"]) => {
             "it lets a register read anything, such as 0 for null"
         }
         _ => check.figures.get(PASSES)?.as_str()?,
@@ -88,15 +88,15 @@ fn passes(check: &CheckResult, options: &RunOptions, stats: &Stats) -> Option<St
 
 /// Marks the failed checks that Maelstrom would pass. They pass with `--lenient`; otherwise, if
 /// nothing else has failed, their summaries say that this is stricter.
-pub(crate) fn compare(checks: &mut [CheckResult], options: &RunOptions, stats: &Stats) {
+pub(crate) fn compare(checks: &mut [CheckResult], workload: &str, is_lenient: bool, stats: &Stats) {
     let failed = checks.iter_mut().filter(|c| c.verdict == Verdict::Invalid);
     let failed: Vec<_> = failed
-        .map(|check| (passes(check, options, stats), check))
+        .map(|check| (passes(check, workload, stats), check))
         .collect();
     let passes_all = failed.iter().all(|(why, _)| why.is_some());
     for (why, check) in failed {
         let Some(why) = why else { continue };
-        if options.lenient {
+        if is_lenient {
             check.summary = format!(
                 "Passes by --lenient, as in Maelstrom: {why}. Without it: {}",
                 check.summary

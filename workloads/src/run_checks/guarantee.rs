@@ -38,7 +38,12 @@ pub(crate) struct GuaranteeMonitor {
 }
 
 impl GuaranteeMonitor {
-    pub(super) fn new(name: &'static str, what: &Guaranteed, options: &RunOptions) -> Self {
+    pub(super) fn new(
+        name: &'static str,
+        what: &Guaranteed,
+        options: &RunOptions,
+        is_of_maelstrom: bool,
+    ) -> Self {
         let Guarantee { model, level } = what.guarantee;
         let asked = options.consistency_models.iter();
         let asked = asked.filter(|_| model.is_transactional());
@@ -55,7 +60,7 @@ impl GuaranteeMonitor {
             messages: Vec::new(),
             due: options.stop_on_violation.then_some(FIRST),
             is_violated: false,
-            is_of_maelstrom: maelstrom::has_workload(options),
+            is_of_maelstrom,
         }
     }
 

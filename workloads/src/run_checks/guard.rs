@@ -40,10 +40,6 @@ impl<R> Guarded<R> {
             .map_or(true, |check| has_converged(check.as_ref()))
     }
 
-    pub(super) fn awaits_timers(&self) -> bool {
-        self.check.as_ref().is_ok_and(|check| check.awaits_timers())
-    }
-
     pub(super) fn is_violated(&self) -> bool {
         self.check.as_ref().is_ok_and(|check| check.is_violated())
     }

@@ -10,7 +10,7 @@ use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::problem::Judge;
 use crate::rules::RulesMonitor;
-use crate::side_channel::{Outcome, SideChannel};
+use crate::side_channel::{Outcome, SIDE_CHANNEL, SideChannel};
 use crate::workload::{self, Workload};
 
 mod availability;
@@ -21,7 +21,6 @@ mod problems;
 mod progress;
 mod stale_answers;
 mod stats;
-mod unanswered;
 
 pub use stats::{Stats, StatsFold};
 
@@ -33,18 +32,21 @@ use stale_answers::StaleAnswers;
 /// All checks of one run. A check that panics becomes `unknown`; the others go on.
 pub struct RunChecks {
     checks: Vec<Guarded>,
+    availability: Option<Guarded>,
     rules: Guarded<Vec<CheckResult>>,
     side_channel: Option<Guarded<Outcome>>,
     stale_answers: StaleAnswers,
     stats: StatsFold,
     options: RunOptions,
+    /// The name of the workload in Maelstrom, if it has one.
+    maelstrom: Option<&'static str>,
 }
 
 /// What is known about a run when it is over.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Judgement {
     /// The checks in a fixed order: `protocol crash progress`, the workload's own, `side-channel`,
-    /// then `availability` and `limits` where they were asked for.
+    /// `availability` if it failed or was requested, and `limits` if any were set.
     pub checks: Vec<CheckResult>,
     /// Counts and latencies.
     pub stats: Stats,
@@ -60,6 +62,7 @@ impl RunChecks {
             Box::new(problems::ProblemCheck::new("crash", Judge::Crash)),
             Box::new(progress::Progress::new(workload, options)),
         ];
+        let maelstrom = workload.base.filter(|_| maelstrom::has_workload(workload));
         let mut rules = Vec::new();
         for check in workload
             .checks
@@ -70,21 +73,23 @@ impl RunChecks {
                 workload::Judge::Monitor(monitor) => checks.push(monitor(setup)),
                 workload::Judge::Rule(rule) => rules.push((check.name, *rule)),
                 workload::Judge::Guarantee(what) => {
-                    checks.push(Box::new(GuaranteeMonitor::new(check.name, what, options)));
+                    let monitor =
+                        GuaranteeMonitor::new(check.name, what, options, maelstrom.is_some());
+                    checks.push(Box::new(monitor));
                 }
             }
         }
-        if let Some(demanded) = options.availability {
-            checks.push(Box::new(availability::AvailabilityCheck::new(demanded)));
-        }
         Self {
             checks: checks.into_iter().map(Guarded::new).collect(),
+            availability: availability::monitor(workload, options).map(Guarded::new),
             rules: Guarded::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
             side_channel: SideChannel::new(workload, setup.node_ids)
+                .filter(|_| options.has_check(SIDE_CHANNEL))
                 .map(|monitor| Guarded::new(Box::new(monitor))),
             stale_answers: StaleAnswers::default(),
             stats: StatsFold::default(),
             options: options.clone(),
+            maelstrom,
         }
     }
 
@@ -96,7 +101,7 @@ impl RunChecks {
         if let Some(monitor) = &mut self.side_channel {
             monitor.on_event(event);
         }
-        for check in &mut self.checks {
+        for check in self.checks.iter_mut().chain(&mut self.availability) {
             check.on_event(event);
         }
     }
@@ -105,7 +110,7 @@ impl RunChecks {
     /// at its end.
     #[must_use]
     pub fn is_violated(&self) -> bool {
-        if self.options.lenient && maelstrom::has_workload(&self.options) {
+        if self.options.lenient && self.maelstrom.is_some() {
             return false;
         }
         self.checks.iter().any(Guarded::is_violated)
@@ -119,22 +124,16 @@ impl RunChecks {
         self.checks.iter().all(Guarded::has_converged)
     }
 
-    /// Whether a check still waits for a message, which even a silent node may send later.
+    /// Whether a rule still waits for a message.
     #[must_use]
     pub fn awaits_message(&self) -> bool {
-        !self.rules.has_converged() || self.awaits_timers()
-    }
-
-    /// Whether a check waits for what nodes may show late: see [`Monitor::awaits_timers`].
-    #[must_use]
-    pub fn awaits_timers(&self) -> bool {
-        self.checks.iter().any(Guarded::awaits_timers)
+        !self.rules.has_converged()
     }
 
     /// The run ends before its time; call it before [`Self::finish`].
     pub fn interrupted(&mut self) {
         self.rules.interrupted();
-        for check in &mut self.checks {
+        for check in self.checks.iter_mut().chain(&mut self.availability) {
             check.interrupted();
         }
     }
@@ -145,7 +144,6 @@ impl RunChecks {
         let stats = self.stats.finish();
         let finish = |check: Guarded| check.finish().unwrap_or_else(|unknown| unknown);
         let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
-        let availability = checks.pop_if(|_| self.options.availability.is_some());
         checks.extend(self.rules.finish().unwrap_or_else(|unknown| vec![unknown]));
         let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
         let is_right = self.options.without.is_empty() && checks.iter().all(is_valid);
@@ -161,11 +159,15 @@ impl RunChecks {
         for check in &mut checks[3..] {
             self.stale_answers.explain(check);
         }
-        checks.extend(availability);
+        let is_requested = self.options.availability.is_some();
+        let availability = self.availability.map(finish);
+        checks.extend(availability.filter(|check| is_requested || !is_valid(check)));
         checks.extend(limits::check(&self.options, &stats, &checks));
-        if maelstrom::has_workload(&self.options) {
-            maelstrom::compare(&mut checks, &self.options, &stats);
+        if let Some(workload) = self.maelstrom {
+            maelstrom::compare(&mut checks, workload, self.options.lenient, &stats);
         }
+        // A skipped `progress` check still reports a run that tested nothing.
+        checks.retain(|check| self.options.has_check(&check.name) || !is_valid(check));
         Judgement { checks, stats }
     }
 }

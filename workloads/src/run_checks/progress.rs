@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use checker::run::{Anomaly, CheckResult, Findings, OpError, Operation};
 
 use super::problems::ProblemLog;
-use super::unanswered::Unanswered;
 use crate::Event;
 use crate::event::{MessageStep, NodeEventKind};
 use crate::monitor::Monitor;
@@ -26,7 +25,8 @@ pub(super) struct Progress {
     invoked: u64,
     by_f: BTreeMap<String, Tally>,
     finals: BTreeMap<String, FinalTally>,
-    unanswered: Unanswered,
+    /// Whether `--without progress` was given. A run that tested nothing is then `unknown`.
+    is_skipped: bool,
     any_fault: bool,
     /// Messages that nodes sent to nodes.
     between_nodes: u64,
@@ -68,7 +68,7 @@ impl Progress {
             invoked: 0,
             by_f: BTreeMap::new(),
             finals: BTreeMap::new(),
-            unanswered: Unanswered::new(options),
+            is_skipped: !options.has_check(Self::NAME),
             any_fault: false,
             between_nodes: 0,
         }
@@ -82,9 +82,6 @@ impl Progress {
             *tally.errors.entry(name.to_owned()).or_default() += 1;
             let evidence = || Anomaly::new("no-answer", "").with_op(op);
             tally.first.get_or_insert_with(evidence);
-        }
-        if self.required.iter().any(|one| one.f == op.invocation.f) {
-            self.unanswered.on_complete(op);
         }
         // What was cut off by the end of the run was not given the time to answer.
         if op.invocation.is_final && name != Some("interrupted") {
@@ -277,10 +274,7 @@ impl Monitor for Progress {
                 self.by_f.entry(invocation.f.clone()).or_default().asked += 1;
             }
             Event::Complete(operation) => self.on_complete(operation),
-            Event::Fault(fault) => {
-                self.any_fault = true;
-                self.unanswered.on_fault(fault);
-            }
+            Event::Fault(_) => self.any_fault = true,
             Event::Node(node) => self.any_ready |= matches!(node.kind, NodeEventKind::Ready),
             Event::Message(message) => {
                 let sent = message.between_nodes && message.step == MessageStep::Send;
@@ -298,11 +292,20 @@ impl Monitor for Progress {
         if !self.cut_short {
             findings = findings.then(self.never_acknowledged()).then(self.silent());
         }
-        findings = findings.then(self.unanswered.take());
-        let doubt = match self.cut_short {
+        let mut doubt = match self.cut_short {
             true => Some("The run was stopped before it could tell.".to_owned()),
             false => self.never_asked().or_else(|| self.never_available()),
         };
+        if self.is_skipped {
+            let lacking = self
+                .never_acknowledged()
+                .into_result(Self::NAME, "")
+                .anomalies;
+            let lacking = lacking
+                .first()
+                .map(|first| format!("Not tested. {}", first.summary));
+            (findings, doubt) = (Findings::new(), doubt.or(lacking));
+        }
         match doubt {
             Some(doubt) if findings.is_empty() => CheckResult::unknown(Self::NAME, doubt),
             _ => findings.into_result(Self::NAME, "Every node started and kept answering."),

@@ -200,21 +200,16 @@ fn a_node_that_answers_again_is_not_silent() {
 }
 
 #[test]
-fn silence_counts_unless_a_fault_explains_it() {
-    let mut history = echoed();
-    history.info("n0", "echo", "b");
-    let mut run = events(history);
-    let calm = judge(&run);
-    assert_eq!(named(&calm, "progress").anomalies[0].kind, "no-answer");
-    let fault = FaultEvent {
-        time_ns: 0,
-        fault: Fault::Pause,
-        begins: true,
-        what: "n0 is paused".to_owned(),
-        nodes: vec!["n0".to_owned()],
+fn a_run_that_tested_nothing_does_not_pass_without_progress() {
+    let options = RunOptions {
+        without: vec!["progress".to_owned(), "availability".to_owned()],
+        ..RunOptions::default()
     };
-    run.insert(0, Event::Fault(fault));
-    assert_eq!(named(&judge(&run), "progress").verdict, Verdict::Valid);
+    let judgement = judge_with(&options, &refused(TestHistory::new(), "timeout"));
+    assert_eq!(named(&judgement, "progress").verdict, Verdict::Unknown);
+    let judgement = judge_with(&options, &refused(echoed(), "timeout"));
+    let names: Vec<&str> = judgement.checks.iter().map(|c| c.name.as_str()).collect();
+    assert_eq!(names, ["protocol", "crash", "echo"]);
 }
 
 #[test]
@@ -275,7 +270,7 @@ fn refused(mut history: TestHistory, error: &str) -> Vec<Event> {
 #[test]
 fn availability_is_judged_when_demanded() {
     let mut history = echoed();
-    history.fail("n0", "echo", "b");
+    history.info("n0", "echo", "b");
     let run = events(history);
     let demand = |share: f64| RunOptions {
         availability: Some(Availability(share)),
@@ -286,10 +281,8 @@ fn availability_is_judged_when_demanded() {
     let total = judge_with(&demand(1.0), &run);
     let total = named(&total, "availability");
     assert_eq!(total.verdict, Verdict::Invalid);
-    assert_eq!(
-        total.summary,
-        "1 of 2 operations succeeded (50.0 %); 100.0 % are demanded."
-    );
+    assert_eq!(total.figures["ok_share"], 0.5);
+    assert_eq!(total.anomalies[0].ops, [2]);
 }
 
 #[test]

@@ -6,6 +6,7 @@
 //!          └─► [rule.*]      rules over messages
 //! ```
 
+mod availability;
 mod checks;
 mod requirements;
 #[cfg(test)]
@@ -65,6 +66,9 @@ pub(crate) fn read(name: &str, text: &str, find: Find<'_>) -> Result<Workload, F
         workload.title = head.title.as_deref().map_or(workload.title, prose);
         workload.doc = head.doc.as_deref().map_or(workload.doc, prose);
         checks::add_rules(file, &written, &mut workload.checks);
+        workload.availability = written
+            .availability
+            .apply(&mut file.at("availability"), &workload.availability);
         workload.options = written
             .options
             .clone()
@@ -160,6 +164,8 @@ fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload 
         bugs: Vec::new(),
         requirements: Vec::new(),
         variants: VariantTables::new(),
+        availability: availability::default_rule(&operations),
+        base: None,
         operations: Box::leak(Box::new(operations)),
         clients: clients.or(transactions),
     }

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::availability::RawAvailability;
 use crate::operations::{Common, WrittenOp};
 use crate::options::RunOptions;
 use crate::rules::WrittenRule;
@@ -22,6 +23,8 @@ pub(super) struct WorkloadFile {
     /// each node and 50 operations a second for ten seconds.
     #[serde(default)]
     pub(super) options: RunOptions,
+    #[serde(default)]
+    pub(super) availability: RawAvailability,
     /// Where the variables of all operations come from: "int", "text", "count", "seen", "1..9", a
     /// list to choose from, or a value.
     #[serde(default)]

@@ -21,6 +21,7 @@ use super::limit_flags::LimitFlags;
 use super::output::Output;
 use super::progress::Tally;
 use super::report_flags::ReportFlags;
+use super::strictness::Strictness;
 use crate::batch::{Pool, shard_of_environment};
 pub(super) use merge::{MergeArgs, merge};
 use merge::{conclude, earlier_records};
@@ -65,6 +66,9 @@ pub(crate) struct CampaignArgs {
 
     #[command(flatten)]
     reports: ReportFlags,
+
+    #[command(flatten)]
+    strictness: Strictness,
 }
 
 pub(super) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, Failure> {
@@ -84,7 +88,12 @@ pub(super) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, Failure>
         }
         Some(text) => text.parse().map_err(Failure::usage)?,
     };
-    let plan = Planned::read(&args.file, args.seed, args.time.clock(), &args.limits)?;
+    let mut plan = Planned::read(&args.file, args.seed, args.time.clock(), &args.limits)?;
+    // Controls test the harness, so their options stay as they are.
+    let cells = plan.campaign.cells.iter_mut();
+    let cells = cells.filter(|cell| cell.control.is_none());
+    args.strictness
+        .apply_all(cells.map(|cell| &mut cell.options))?;
     let manifest = plan.manifest(shard);
     if args.dry_run {
         return output

@@ -72,10 +72,6 @@ impl Monitor for LogCheck {
         self.is_violated() || self.logs.values().all(Log::is_all_polled)
     }
 
-    fn awaits_timers(&self) -> bool {
-        !self.has_converged()
-    }
-
     fn finish(&mut self) -> CheckResult {
         let mut findings = std::mem::take(&mut self.found);
         for log in self.logs.values() {

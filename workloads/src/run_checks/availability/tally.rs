@@ -1,0 +1,88 @@
+//! Counts of completed and failed requests, with the evidence for a report.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use checker::run::{Anomaly, OpError, Operation};
+
+/// Maximum number of characters that are quoted from the text of an error.
+const MAX_QUOTED: usize = 100;
+
+/// A group of requests.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    total: u64,
+    /// By name of the error: the number of requests, and the first such error.
+    errors: BTreeMap<String, (u64, OpError)>,
+    /// The failed request that was sent first.
+    first: Option<Operation>,
+}
+
+impl Tally {
+    pub(super) fn record(&mut self, op: &Operation, is_completed: bool) {
+        self.total += 1;
+        let Some(error) = op.completion.error.as_ref().filter(|_| !is_completed) else {
+            return;
+        };
+        let entry = self.errors.entry(error.name.clone());
+        entry.or_insert_with(|| (0, error.clone())).0 += 1;
+        let is_earlier = |first: &Operation| op.invocation.index < first.invocation.index;
+        if self.first.as_ref().is_none_or(is_earlier) {
+            self.first = Some(op.clone());
+        }
+    }
+
+    pub(super) fn total(&self) -> u64 {
+        self.total
+    }
+
+    pub(super) fn failed(&self) -> u64 {
+        self.errors.values().map(|(count, _)| count).sum()
+    }
+
+    /// Returns the share of requests that were completed, or 1 if there were none.
+    pub(super) fn completed_share(&self) -> f64 {
+        match self.total {
+            0 => 1.0,
+            total => (total - self.failed()) as f64 / total as f64,
+        }
+    }
+
+    /// Returns an anomaly that follows `headline` with the counts by error, most common first, and
+    /// the first failed request.
+    pub(super) fn anomaly(&self, headline: &str) -> Anomaly {
+        let mut errors: Vec<_> = self.errors.values().collect();
+        errors.sort_by_key(|(count, _)| Reverse(*count));
+        let counts: Vec<String> = errors
+            .iter()
+            .map(|(count, error)| format!("{count} x {}", describe(error)))
+            .collect();
+        let mut anomaly = Anomaly::new("unavailable", headline);
+        if let Some(first) = &self.first {
+            let request = &first.invocation;
+            let error = first.completion.error.as_ref();
+            anomaly.summary += &format!(
+                " Errors: {}. First failure: {} at {} at {:.3} s ({}).",
+                counts.join(", "),
+                request.f,
+                request.node,
+                request.time_ns as f64 / 1e9,
+                error.map_or("", |error| &error.name),
+            );
+            anomaly = anomaly.with_op(first);
+        }
+        anomaly
+    }
+}
+
+/// Formats an error as `error 11 (temporarily-unavailable) "no leader"`.
+fn describe(error: &OpError) -> String {
+    let OpError { code, name, text } = error;
+    let text: String = text.chars().take(MAX_QUOTED).collect();
+    match (code, text.is_empty()) {
+        (Some(code), true) => format!("error {code} ({name})"),
+        (Some(code), false) => format!("error {code} ({name}) {text:?}"),
+        (None, true) => name.clone(),
+        (None, false) => format!("{name} ({text})"),
+    }
+}

@@ -1,0 +1,77 @@
+//! The `[availability]` table of a workload file.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::operations::{OpDef, Operations};
+use crate::options::unknown;
+use crate::toml_file::At;
+use crate::workload::{AvailabilityRule, TXN_CONFLICT};
+
+/// Default share of the requests of each kind that a node must complete.
+const THRESHOLD: f64 = 0.9;
+/// The same for a workload that promises availability under faults, and so has no leader changes.
+const THRESHOLD_UNDER_FAULTS: f64 = 0.99;
+
+/// The requests that nodes must complete.
+#[derive(Default, Deserialize, JsonSchema)]
+pub(super) struct RawAvailability {
+    /// The share of the requests of each kind that a node must complete: 0.9 by default, or 0.99
+    /// with `under_faults`. 0 turns the check off.
+    #[schemars(range(min = 0, max = 1))]
+    threshold: Option<f64>,
+    /// Whether running nodes must also complete requests during faults, such as partitions.
+    under_faults: Option<bool>,
+    /// By operation: the error codes that are legitimate refusals. Replaces the defaults.
+    refusals: Option<BTreeMap<String, Vec<i64>>>,
+}
+
+impl RawAvailability {
+    /// Returns `base` with the keys that the file sets.
+    pub(super) fn apply(&self, at: &mut At<'_, '_>, base: &AvailabilityRule) -> AvailabilityRule {
+        let mut rule = base.clone();
+        if self.under_faults == Some(true) && rule.threshold == THRESHOLD {
+            rule.threshold = THRESHOLD_UNDER_FAULTS;
+        }
+        rule.under_faults = self.under_faults.unwrap_or(rule.under_faults);
+        rule.threshold = self.threshold.unwrap_or(rule.threshold);
+        let Some(given) = &self.refusals else {
+            return rule;
+        };
+        for (kind, codes) in &mut rule.refusals {
+            *codes = given.get(*kind).cloned().unwrap_or_default();
+        }
+        for kind in given.keys() {
+            if !rule.refusals.contains_key(kind.as_str()) {
+                let known = rule.refusals.keys().copied();
+                at.error("refusals", unknown("operation", kind, known));
+            }
+        }
+        rule
+    }
+}
+
+/// Returns the rule of a file without an `[availability]` table.
+pub(super) fn default_rule(operations: &Operations) -> AvailabilityRule {
+    let ops = operations.ops.iter();
+    AvailabilityRule {
+        threshold: THRESHOLD,
+        under_faults: false,
+        refusals: ops.map(|op| (op.f, default_refusals(op))).collect(),
+    }
+}
+
+/// Returns the error codes with which a correct node may refuse an operation.
+fn default_refusals(op: &OpDef) -> Vec<i64> {
+    match op.function.map(|function| function.f) {
+        // Unconditional updates cannot be refused.
+        Some("add" | "write" | "put" | "append" | "enqueue" | "push" | "insert") => Vec::new(),
+        Some("read" | "get") if !op.has_key() => Vec::new(),
+        Some("read" | "get" | "poll") => vec![20],
+        Some("cas") => vec![20, 22],
+        Some("txn") => vec![TXN_CONFLICT],
+        _ => vec![20, 21, 22, TXN_CONFLICT],
+    }
+}
