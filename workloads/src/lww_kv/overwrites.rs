@@ -28,6 +28,8 @@ struct Write {
     ts: Timestamp,
     start_ns: u64,
     end_ns: u64,
+    /// Index of the write with the greatest timestamp, among this one and the earlier ones.
+    leader: usize,
 }
 
 /// The acknowledged writes of a run.
@@ -65,9 +67,12 @@ impl Overwrites {
         }
     }
 
-    /// Compares a write with the last one at its node, and the last one that is old enough.
+    /// Compares a write with the last one at its node, and with all that are old enough.
     fn check_write(&mut self, op: &Operation, ts: Timestamp) -> Option<Anomaly> {
         let key = key_of(&op.invocation);
+        let writes = self.writes.entry(key.to_owned()).or_default();
+        let leader = writes.last().map(|last| last.leader);
+        let leader = leader.filter(|leader| writes[*leader].ts > ts);
         let write = Write {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
@@ -75,13 +80,14 @@ impl Overwrites {
             ts,
             start_ns: op.invocation.time_ns,
             end_ns: op.completion.time_ns,
+            leader: leader.unwrap_or(writes.len()),
         };
-        let writes = self.writes.entry(key.to_owned()).or_default();
         let older_by = |gap_ns: u64| {
             &writes[..writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns)]
         };
         let local = older_by(0).iter().rfind(|other| other.node == write.node);
         let old = older_by(CLOCK_TOLERANCE_NS).last();
+        let old = old.map(|last| &writes[last.leader]);
         let winner = local
             .filter(|local| local.ts > write.ts)
             .or(old.filter(|old| old.ts >= write.ts));
