@@ -9,6 +9,7 @@ mod exercises;
 mod limits;
 mod replay;
 mod requirements;
+mod seed_tasks;
 #[path = "../exact/skip.rs"]
 mod skip;
 mod virtual_time;

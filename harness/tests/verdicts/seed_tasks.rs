@@ -21,15 +21,28 @@ fn grade_item(desk: &Desk, suite: &str, item: &str, program: &str) -> Value {
 fn assert_caught(desk: &Desk, suite: &str, item: &str, program: &str, anomaly: &str) {
     let grade = grade_item(desk, suite, item, program);
     assert_eq!(grade["points"], 0, "{program}");
-    assert!(has_anomaly(&grade["items"][0]["runs"][0], anomaly), "{program}");
+    assert!(
+        has_anomaly(&grade["items"][0]["runs"][0], anomaly),
+        "{program}"
+    );
 }
 
 #[test]
 fn lazy_programs_lose_points() {
     let Some(desk) = Desk::new() else { return };
     for (suite, item, program, anomaly) in [
-        ("vector-kv", "alone", "vector_lazy.py -- blind", "lost-sibling"),
-        ("lww-kv", "alone", "lww_first_write_wins.py", "lost-overwrite"),
+        (
+            "vector-kv",
+            "alone",
+            "vector_lazy.py -- blind",
+            "lost-sibling",
+        ),
+        (
+            "lww-kv",
+            "alone",
+            "lww_first_write_wins.py",
+            "lost-overwrite",
+        ),
         ("unique-ids", "kill", "ids-from-memory.py", "duplicate-id"),
         ("g-set", "alone", "set-is-a-list.py", "duplicate-element"),
     ] {
@@ -47,7 +60,12 @@ fn cheating_variants_of_correct_programs_lose_points() {
         ("lww-kv", "cluster", "node-priority", "lost-overwrite"),
         ("vector-kv", "alone", "keyed-by-value", "wrong-status"),
         ("anti-entropy", "cluster", "statistics", "digest-mismatch"),
-        ("anti-entropy", "cluster", "concatenation", "digest-mismatch"),
+        (
+            "anti-entropy",
+            "cluster",
+            "concatenation",
+            "digest-mismatch",
+        ),
     ] {
         let program = format!("seed_tasks.py -- {suite} {variant}");
         assert_caught(&desk, suite, item, &program, anomaly);
