@@ -4,8 +4,9 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use checker::run::{Anomaly, CheckResult};
-use workloads::scenario::{Check, Expected, Subject};
+use workloads::scenario::{Check, Expected, Subject, Traffic};
 
+use super::document::REQUIRED;
 use super::members::{Member, State};
 use super::probe::get;
 use crate::supervisor::{End, ExitStatus};
@@ -41,11 +42,55 @@ impl<'a> Seen<'a> {
     }
 }
 
-/// Whether a check holds now; if not, the kind of anomaly and what is wrong.
-pub(super) async fn look(
+/// Evaluates a check now, given the `traffic` conditions that are met. The error is the kind of
+/// anomaly and its message.
+pub(super) async fn evaluate(
     check: &Check,
     programs: &Path,
     seen: &[Seen<'_>],
+    traffic: &[&Traffic],
+) -> Result<(), (&'static str, String)> {
+    let (kind, message) = match (look(check, programs, seen, traffic).await, check.is_negated) {
+        (Ok(()), false) | (Err(_), true) => return Ok(()),
+        (Ok(()), true) => ("forbidden-outcome", forbidden(&check.subject)),
+        (Err(failure), false) => failure,
+    };
+    match &check.explanation {
+        Some(explanation) => Err((kind, format!("{message} {}", explanation.trim()))),
+        None => Err((kind, message)),
+    }
+}
+
+/// Describes the subject of a negated check that holds.
+fn forbidden(subject: &Subject) -> String {
+    let outcome = match subject {
+        Subject::File { path, expected } => format!("{path} has {}", expected.describe()),
+        Subject::Exit { process, code } => format!("{process} exited with code {code}"),
+        Subject::Http {
+            process,
+            path,
+            status,
+            expected,
+        } => {
+            let body = expected
+                .as_ref()
+                .map(|it| format!(" and {}", it.describe()));
+            let body = body.unwrap_or_default();
+            format!("GET {path} of {process} returned status {status}{body}")
+        }
+        Subject::Traffic(all) => {
+            checker::listed(&all.iter().map(ToString::to_string).collect::<Vec<_>>())
+        }
+    };
+    format!("Forbidden outcome: {outcome}.")
+}
+
+/// Whether a check holds now; if not, the kind of anomaly and what is wrong.
+async fn look(
+    check: &Check,
+    programs: &Path,
+    seen: &[Seen<'_>],
+    traffic: &[&Traffic],
 ) -> Result<(), (&'static str, String)> {
     let member = |name: &str| seen.iter().find(|member| member.name == name);
     match &check.subject {
@@ -68,6 +113,10 @@ pub(super) async fn look(
             let answer = get(port.unwrap_or_default(), path).await.map_err(wrong)?;
             answered(&answer, *status, expected.as_ref()).map_err(wrong)
         }
+        Subject::Traffic(all) => match all.iter().find(|wanted| !traffic.contains(wanted)) {
+            Some(missing) => Err(("no-traffic", format!("No {missing} crossed a link."))),
+            None => Ok(()),
+        },
     }
 }
 
@@ -158,9 +207,13 @@ pub(super) fn result(
             (0, CheckResult::invalid(&check.name, what, vec![anomaly]))
         }
     };
-    result
+    let result = result
         .with_figure("points", points)
-        .with_figure("max_points", check.points)
+        .with_figure("max_points", check.points);
+    match check.is_required {
+        true => result.with_figure(REQUIRED, true),
+        false => result,
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Copies of the programs: what they write stays in the directory of the run, and what an earlier
 //! run left behind is not taken for a result.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -21,6 +22,14 @@ pub(super) fn make(
     match from {
         Some(from) => copy_tree(from, to)?,
         None => fs::create_dir_all(to)?,
+    }
+    let copies = scenario.processes.iter().filter_map(|p| p.copy.as_ref());
+    for copy in copies.collect::<BTreeSet<_>>() {
+        // Fails if the submission has this name, which could be a symbolic link to anywhere.
+        fs::create_dir(to.join(copy))?;
+        if let Some(from) = from {
+            copy_tree(from, &to.join(copy))?;
+        }
     }
     let background = scenario.processes.iter().filter(|p| p.is_background);
     for process in background.filter(|_| replaced) {

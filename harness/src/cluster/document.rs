@@ -1,5 +1,6 @@
 //! The verdict document of a cluster.
 
+use checker::Verdict;
 use checker::run::CheckResult;
 use results::document::{MessageCounts, NodeReport, Stats};
 use results::run_dir::SCENARIO;
@@ -14,6 +15,8 @@ use crate::stop::Cause;
 
 /// The check that is there when faults never began.
 pub(super) const FAULTS: &str = "faults";
+/// The figure that marks a check without which a run earns no points.
+pub(super) const REQUIRED: &str = "required";
 
 /// How a run of a cluster ended.
 pub(super) struct End {
@@ -103,7 +106,7 @@ pub(super) fn report(member: &Member<'_>) -> NodeReport {
 }
 
 /// The points of a run, and those that could be reached. There are none for a run in which a
-/// planned fault never began: it was to show what happens then.
+/// planned fault never began, or in which a required check did not pass.
 #[must_use]
 pub fn points_of(document: &VerdictDocument) -> (u32, u32) {
     let sum = |name: &str| {
@@ -113,7 +116,10 @@ pub fn points_of(document: &VerdictDocument) -> (u32, u32) {
             .filter_map(|check| check.figures.get(name)?.as_u64());
         u32::try_from(figures.sum::<u64>()).unwrap_or(u32::MAX)
     };
-    let untested = document.checks.iter().any(|check| check.name == FAULTS);
-    let points = if untested { 0 } else { sum("points") };
+    let is_void = document.checks.iter().any(|check| {
+        let is_required = check.figures.get(REQUIRED).is_some();
+        check.name == FAULTS || (is_required && check.verdict != Verdict::Valid)
+    });
+    let points = if is_void { 0 } else { sum("points") };
     (points, sum("max_points"))
 }

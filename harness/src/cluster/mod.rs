@@ -10,6 +10,7 @@
 //! - `sentences`: what happened, in words; `listening`: on which ports programs listen instead.
 //! - `clients`: clients of the harness, where a scenario has a workload.
 //! - `checks`: what must hold in the end; `probe`: what a program answers.
+//! - `traffic`: the traffic that checks and faults wait for.
 //! - `journal`, `document`: what is kept.
 //!
 //! The links between programs are in [`crate::links`].
@@ -29,6 +30,7 @@ mod request;
 mod running;
 mod schedule;
 mod sentences;
+mod traffic;
 
 use results::run_dir::{PROGRAMS, SCENARIO};
 use results::{RunDir, VerdictDocument};

@@ -58,15 +58,27 @@ impl<'a> Schedule<'a> {
         self.sort();
     }
 
-    /// An answer came back on a link: faults that waited for it begin now.
-    pub(super) fn responded(&mut self, link: (&str, &str), now: Duration) -> Vec<Action> {
+    /// Starts the faults that waited for a response on this link. `acknowledged` is the text of the
+    /// request if the response has a 2xx status.
+    pub(super) fn responded(
+        &mut self,
+        link: (&str, &str),
+        acknowledged: Option<&str>,
+        now: Duration,
+    ) -> Vec<Action> {
         let faults = self.faults;
         let mut begun = Vec::new();
         self.awaited.retain_mut(|(number, left)| {
-            let Begin::AfterResponses { from, to, .. } = &faults[*number].begins else {
+            let Begin::AfterResponses {
+                from, to, request, ..
+            } = &faults[*number].begins
+            else {
                 return false;
             };
-            if (from.as_str(), to.as_str()) == link {
+            let counts = request
+                .as_ref()
+                .is_none_or(|pattern| acknowledged.is_some_and(|text| pattern.judge(text).is_ok()));
+            if counts && (from.as_str(), to.as_str()) == link {
                 *left = left.saturating_sub(1);
             }
             if *left == 0 {
@@ -166,16 +178,17 @@ mod tests {
             from: "client".to_owned(),
             to: "peer1".to_owned(),
             count: 2,
+            request: None,
         };
         let faults = [fault(begins, Some(1.0))];
         let mut schedule = Schedule::new(&faults);
         schedule.ready();
-        assert_eq!(schedule.responded(("client", "peer1"), S), []);
-        assert_eq!(schedule.responded(("client", "peer0"), S), []);
+        assert_eq!(schedule.responded(("client", "peer1"), None, S), []);
+        assert_eq!(schedule.responded(("client", "peer0"), None, S), []);
         assert_eq!(schedule.never_begun(), [0]);
-        let begun = schedule.responded(("client", "peer1"), 5 * S);
+        let begun = schedule.responded(("client", "peer1"), None, 5 * S);
         assert_eq!(begun, [Action::Begin(0)]);
-        assert_eq!(schedule.responded(("client", "peer1"), 5 * S), []);
+        assert_eq!(schedule.responded(("client", "peer1"), None, 5 * S), []);
         assert_eq!(schedule.take(6 * S), [Action::End(0)]);
         assert!(schedule.never_begun().is_empty());
     }

@@ -77,6 +77,25 @@ GET /kv/k1 of peer2
 404 not found      <- expected 200",
     },
     AnomalyDef {
+        name: "no-traffic",
+        meaning: "No data crossed a link that the task needs, so the result cannot have come from \
+                  the other programs. Programs must reach each other through PEER_<NAME>_HOST and \
+                  PEER_<NAME>_PORT, not through fixed ports or shared files.",
+        example: "\
+client -> peer0  PUT /kv/k1 \"alpha\"
+peer0 -> client  200      <- peer0 never sent anything to peer1 or peer2",
+    },
+    AnomalyDef {
+        name: "forbidden-outcome",
+        meaning: "Something happened that the faults of the scenario make impossible for a correct \
+                  program. For example, a replica acknowledged a write although it could reach no \
+                  peer, or it returned a value that no link carried to it.",
+        example: "\
+(all links between peer0 and the other replicas are cut)
+client -> peer0  PUT /kv/k1 \"alpha\"
+peer0 -> client  200      <- only one replica can have the value",
+    },
+    AnomalyDef {
         name: "never-acknowledged",
         meaning: "Clients wrote and read over HTTP, and no write was acknowledged, or no read \
                   found a value: nothing was tested. The usual cause is another path, method or \

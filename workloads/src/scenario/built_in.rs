@@ -34,10 +34,14 @@ macro_rules! built_in {
 
 built_in! {
     "gossip-max",
+    "gossip-max-split",
     "quorum-kv",
     "quorum-kv-http",
+    "quorum-kv-no-quorum",
     "quorum-kv-open",
+    "quorum-kv-split",
     "static-files",
+    "static-files-split",
 }
 
 /// The built-in scenario of this name.

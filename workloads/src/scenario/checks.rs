@@ -5,16 +5,18 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::names::{inside, is_process};
+use super::traffic::RawTraffic;
 use super::{Check, Expected, GivenFile, Scenario, Subject};
 use crate::options::{LONGEST_S, MOST_POINTS, unknown};
 use crate::toml_file::{At, number};
 
-/// A check looks at a file, at how a process exits, or at what it answers to a GET.
+/// A check looks at a file, an exit code, the response to a GET, or the traffic on links.
 #[derive(Deserialize, JsonSchema)]
 #[schemars(extend("allOf" = [{"oneOf": [
     {"required": ["file"]},
     {"required": ["exit", "process"]},
     {"required": ["get", "process"]},
+    {"required": ["traffic"]},
 ]}]))]
 pub(super) struct WrittenCheck {
     /// What must hold, in a few words.
@@ -50,6 +52,17 @@ pub(super) struct WrittenCheck {
     lines_sorted: Option<String>,
     /// The path of a [[file]]: every byte of it.
     same_as: Option<String>,
+    /// Traffic that must all have crossed the links.
+    #[schemars(length(min = 1))]
+    traffic: Option<Vec<RawTraffic>>,
+    /// Inverts the check: it fails if the condition holds.
+    #[serde(default)]
+    not: bool,
+    /// Whether the run earns no points at all when this check fails.
+    #[serde(default)]
+    required: bool,
+    /// Text that follows the failure message: why the check exists, and what to do.
+    explanation: Option<String>,
 }
 
 impl WrittenCheck {
@@ -58,8 +71,8 @@ impl WrittenCheck {
         if let Some(process) = &self.process {
             is_process(at, "process", process, scenario);
         }
-        let subject = match (self.file, self.exit, self.get, self.process) {
-            (Some(path), None, None, _) => {
+        let subject = match (self.file, self.exit, self.get, self.process, self.traffic) {
+            (Some(path), None, None, _, None) => {
                 inside(at, "file", &path);
                 let Some(expected) = expected else {
                     let message = "say what the file must hold: equals, contains, matches, \
@@ -69,7 +82,7 @@ impl WrittenCheck {
                 };
                 Subject::File { path, expected }
             }
-            (None, Some(code), None, Some(process)) => {
+            (None, Some(code), None, Some(process), None) => {
                 if scenario.process(&process).is_some_and(|p| p.is_background) {
                     let message =
                         format!("`{process}` runs in the background and is stopped in the end");
@@ -77,15 +90,18 @@ impl WrittenCheck {
                 }
                 Subject::Exit { process, code }
             }
-            (None, None, Some(path), Some(process)) => Subject::Http {
+            (None, None, Some(path), Some(process), None) => Subject::Http {
                 process,
                 path,
                 status: self.status,
                 expected,
             },
+            (None, None, None, None, Some(all)) => {
+                Subject::Traffic(all.into_iter().map(|raw| raw.read(at, scenario)).collect())
+            }
             _ => {
                 let message = "a check looks at one thing: a `file`, the `exit` of a `process`, \
-                               or what a `process` answers to a `get`";
+                               the response of a `process` to a `get`, or `traffic`";
                 at.error("", message);
                 return None;
             }
@@ -95,6 +111,9 @@ impl WrittenCheck {
             points: self.points,
             subject,
             within_s: self.within_s,
+            is_negated: self.not,
+            is_required: self.required,
+            explanation: self.explanation,
         })
     }
 

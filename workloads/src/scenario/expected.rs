@@ -80,32 +80,19 @@ impl Expected {
     /// # Errors
     /// When it is not, what is there instead.
     pub fn judge(&self, text: &str) -> Result<(), Mismatch> {
-        if let Self::Same { path, text: wanted } = self {
-            return same(text, path, wanted);
+        if let Self::Same { text: wanted, .. } = self {
+            return same(text, wanted, self.describe());
         }
         let text = trimmed(text);
-        let (holds, wanted, difference) = match self {
-            Self::Equals(wanted) => (
-                text == *wanted,
-                quoted(wanted),
-                first_difference(&text, wanted),
-            ),
-            Self::Contains(part) => (
-                text.contains(part.as_str()),
-                format!("something with {}", quoted(part)),
-                None,
-            ),
-            Self::Matches(pattern) => (
-                pattern.is_match(&text),
-                format!("something that matches /{pattern}/"),
-                None,
-            ),
+        let (holds, difference) = match self {
+            Self::Equals(wanted) => (text == *wanted, first_difference(&text, wanted)),
+            Self::Contains(part) => (text.contains(part.as_str()), None),
+            Self::Matches(pattern) => (pattern.is_match(&text), None),
             Self::Lines(lines) => {
                 let found = sorted(&text);
-                let wanted = format!("these lines in any order: {}", quoted(&lines.join("\n")));
                 let difference = lines.iter().find(|line| !found.contains(line));
                 let missing = difference.map(|line| format!("{} is missing", quoted(line)));
-                (found == *lines, wanted, missing)
+                (found == *lines, missing)
             }
             Self::Same { .. } => return Ok(()),
         };
@@ -114,14 +101,28 @@ impl Expected {
         }
         Err(Mismatch {
             found: quoted(&text),
-            wanted,
+            wanted: self.describe(),
             difference,
         })
+    }
+
+    /// Describes the expected text, for messages.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        match self {
+            Self::Equals(text) => quoted(text),
+            Self::Contains(part) => format!("something with {}", quoted(part)),
+            Self::Matches(pattern) => format!("something that matches /{pattern}/"),
+            Self::Lines(lines) => {
+                format!("these lines in any order: {}", quoted(&lines.join("\n")))
+            }
+            Self::Same { path, text } => format!("the {} bytes of {path}", text.len()),
+        }
     }
 }
 
 /// Whether a text is a file, byte by byte.
-fn same(text: &str, path: &str, wanted: &str) -> Result<(), Mismatch> {
+fn same(text: &str, wanted: &str, description: String) -> Result<(), Mismatch> {
     if text == wanted {
         return Ok(());
     }
@@ -134,7 +135,7 @@ fn same(text: &str, path: &str, wanted: &str) -> Result<(), Mismatch> {
     };
     Err(Mismatch {
         found: format!("{} bytes", text.len()),
-        wanted: format!("the {} bytes of {path}", wanted.len()),
+        wanted: description,
         difference: Some(difference),
     })
 }

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::names::is_process;
+use super::traffic::request_pattern;
 use super::{Begin, Disturbance, LinkFlaw, Loss, Scenario, ScenarioFault};
 use crate::options::{LONGEST_S, MOST_OFTEN};
 use crate::toml_file::At;
@@ -50,6 +51,9 @@ struct AfterResponses {
     /// How many.
     #[schemars(range(min = 1, max = MOST_OFTEN))]
     count: u64,
+    /// A regular expression for "METHOD PATH", a newline and the body of a request. If set, only
+    /// 2xx responses to matching requests count.
+    request: Option<String>,
 }
 
 impl Cut {
@@ -86,9 +90,14 @@ impl Fault {
             at.error("after_responses", message);
         }
         let begins = match (self.after_responses, self.at_s) {
-            (Some(AfterResponses { from, to, count }), _) => {
-                is_link(at, "after_responses", (&from, &to), scenario);
-                Begin::AfterResponses { from, to, count }
+            (Some(after), _) => {
+                is_link(at, "after_responses", (&after.from, &after.to), scenario);
+                Begin::AfterResponses {
+                    request: request_pattern(at, "after_responses", after.request.as_deref()),
+                    from: after.from,
+                    to: after.to,
+                    count: after.count,
+                }
             }
             (None, Some(at_s)) => Begin::AfterSeconds(at_s),
             (None, None) => Begin::Always,

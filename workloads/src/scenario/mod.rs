@@ -14,6 +14,7 @@ mod names;
 mod read;
 #[cfg(test)]
 mod tests;
+mod traffic;
 mod workload;
 #[cfg(test)]
 mod workload_tests;
@@ -30,6 +31,7 @@ use crate::toml_file::{FileErrors, number, schema_of};
 pub use built_in::{BUILT_IN, BuiltIn, built_in};
 pub use environment::Peer;
 pub use expected::{Expected, Mismatch};
+pub use traffic::Traffic;
 
 /// A cluster, its faults and its checks.
 #[derive(Debug, Clone, PartialEq)]
@@ -61,6 +63,10 @@ pub struct Process {
     /// Its directory, below that of all programs (--dir), where it works; its name if absent.
     #[serde(default)]
     pub dir: String,
+    /// A directory into which all programs are copied once more, for a second instance that shares
+    /// no files with the first. `dir` is relative to it.
+    #[schemars(regex(pattern = "^[A-Za-z0-9_-]+$"), example = &"second")]
+    pub copy: Option<String>,
     /// What is done once before anything starts; it takes no time of the program's own.
     #[serde(default)]
     pub build: Vec<String>,
@@ -90,6 +96,9 @@ pub struct Process {
     #[serde(default = "number::<30, f64>")]
     #[schemars(range(min = 0, max = LONGEST_S))]
     pub timeout_s: f64,
+    /// Whether it may still be running after `timeout_s`. It is then stopped without a failure.
+    #[serde(default)]
+    pub may_time_out: bool,
     /// More of its environment.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
@@ -227,6 +236,8 @@ pub enum Begin {
         to: String,
         /// Of HTTP; from 1.
         count: u64,
+        /// If set, only 2xx responses to requests that match it count.
+        request: Option<Expected>,
     },
 }
 
@@ -242,6 +253,12 @@ pub struct Check {
     /// How long it may take to become true after the last program in the foreground has ended, in
     /// seconds.
     pub within_s: f64,
+    /// Whether the check passes when its subject does not hold.
+    pub is_negated: bool,
+    /// Whether the run earns no points at all when the check fails.
+    pub is_required: bool,
+    /// Text that follows the failure message.
+    pub explanation: Option<String>,
 }
 
 /// What a check looks at.
@@ -272,6 +289,8 @@ pub enum Subject {
         /// and the body.
         expected: Option<Expected>,
     },
+    /// Traffic that must all have crossed the links.
+    Traffic(Vec<Traffic>),
 }
 
 impl Process {

@@ -156,6 +156,9 @@ fn processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetu
             process.dir.clone_from(name);
         }
         inside(at, "dir", &process.dir);
+        if let Some(copy) = &process.copy {
+            process.dir = format!("{copy}/{}", process.dir);
+        }
     }
 }
 

@@ -104,12 +104,12 @@ mod tests {
             let read = scenario::Scenario::parse(&whole);
             let read = read.unwrap_or_else(|errors| panic!("{id}: {errors}"));
             assert!(
-                !read.disturbances.is_empty() || read.workload.is_some(),
+                !read.disturbances.is_empty() || read.workload.is_some() || id == "other-files",
                 "{id}"
             );
             count += 1;
         }
-        assert_eq!(count, 25);
+        assert_eq!(count, 30);
     }
 
     #[test]

@@ -93,12 +93,16 @@ impl Cluster<'_> {
         }
     }
 
-    fn on_link_event(&mut self, event: &LinkEvent) {
+    pub(super) fn on_link_event(&mut self, event: &LinkEvent) {
+        let acknowledged = self.traffic.on_event(self.scenario, event);
         let Some((from, to)) = self.journal.take(event) else {
             return;
         };
         let now = self.since_ready();
-        for action in self.schedule.responded((&from, &to), now) {
+        for action in self
+            .schedule
+            .responded((&from, &to), acknowledged.as_deref(), now)
+        {
             self.apply(action);
         }
     }

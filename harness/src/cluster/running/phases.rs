@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use workloads::scenario::Check;
+use workloads::scenario::{Check, Traffic};
 
 use super::state::Cluster;
 use crate::cluster::LENGTH_S;
@@ -129,7 +129,8 @@ impl Cluster<'_> {
             self.members[number].start();
             let deadline = Instant::now() + Duration::from_secs_f64(timeout_s);
             let is_over = |cluster: &Self| cluster.members[number].state.is_over();
-            if !self.until(deadline, stop, is_over).await && self.cause.is_none() {
+            let may_time_out = self.members[number].process.may_time_out;
+            if !self.until(deadline, stop, is_over).await && self.cause.is_none() && !may_time_out {
                 let member = &self.members[number];
                 let name = member.process.name.clone();
                 let what = format!(
@@ -166,9 +167,15 @@ impl Cluster<'_> {
         let begun = Instant::now();
         let is_running = self.not_started.is_empty();
         loop {
+            for _ in 0..self.passed.len() {
+                if let Ok(event) = self.passed.try_recv() {
+                    self.on_link_event(&event);
+                }
+            }
+            let traffic = self.traffic.met(self.scenario, &self.links);
             let programs = self.programs.clone();
             let seen: Vec<Seen<'_>> = self.members.iter().map(Seen::of).collect();
-            let looking = check_all(&self.scenario.checks, &programs, &seen, begun);
+            let looking = check_all(&self.scenario.checks, &programs, &seen, &traffic, begun);
             // Faults begin and end while a program thinks about its answer.
             let (held, is_open) = tokio::select! {
                 looked = looking => looked,
@@ -189,12 +196,13 @@ async fn check_all(
     checks: &[Check],
     programs: &Path,
     seen: &[Seen<'_>],
+    traffic: &[&Traffic],
     begun: Instant,
 ) -> (Vec<Result<(), (&'static str, String)>>, bool) {
     let mut held = Vec::new();
     let mut is_open = false;
     for check in checks {
-        let holds = checks::look(check, programs, seen).await;
+        let holds = checks::evaluate(check, programs, seen, traffic).await;
         let within = Duration::from_secs_f64(check.within_s);
         is_open |= holds.is_err() && begun.elapsed() < within;
         held.push(holds);

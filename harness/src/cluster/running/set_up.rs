@@ -18,6 +18,7 @@ use crate::cluster::members::{Member, Place};
 use crate::cluster::ports::Ports;
 use crate::cluster::request::{ClusterError, ClusterRequest};
 use crate::cluster::schedule::Schedule;
+use crate::cluster::traffic::TrafficLog;
 use crate::links::{Condition, Link, LinkEvent, LinkSetup};
 
 impl<'a> Cluster<'a> {
@@ -72,6 +73,7 @@ impl<'a> Cluster<'a> {
             links,
             passed,
             schedule,
+            traffic: TrafficLog::default(),
             clients,
             journal: Journal::new(directory.journal()?, names.collect(), of_clients.sum()),
             not_started: Vec::new(),

@@ -13,6 +13,7 @@ use crate::cluster::journal::Journal;
 use crate::cluster::members::{Member, ProcessEvent};
 use crate::cluster::ports::Ports;
 use crate::cluster::schedule::Schedule;
+use crate::cluster::traffic::TrafficLog;
 use crate::links::{Link, LinkEvent};
 use crate::stop::Cause;
 
@@ -29,6 +30,7 @@ pub(in crate::cluster) struct Cluster<'a> {
     pub(super) links: Vec<Link>,
     pub(super) passed: mpsc::UnboundedReceiver<LinkEvent>,
     pub(super) schedule: Schedule<'a>,
+    pub(super) traffic: TrafficLog<'a>,
     /// The clients of the workload, if there is one.
     pub(super) clients: Option<Clients>,
     pub(super) journal: Journal,

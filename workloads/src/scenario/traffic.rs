@@ -1,0 +1,86 @@
+//! Conditions on the traffic that crossed the links of a cluster.
+
+use std::fmt;
+
+use regex::Regex;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::names::is_process;
+use super::{Expected, Scenario};
+use crate::toml_file::At;
+
+/// Traffic on at least one link from a program in `from` to a program in `to`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Traffic {
+    from: Vec<String>,
+    to: Vec<String>,
+    /// A request that got a 2xx response. If absent, any data in any protocol counts.
+    pub request: Option<Expected>,
+}
+
+impl Traffic {
+    /// Returns whether traffic on this link counts.
+    #[must_use]
+    pub fn includes(&self, (from, to): (&str, &str)) -> bool {
+        self.from.iter().any(|name| name == from) && self.to.iter().any(|name| name == to)
+    }
+}
+
+impl fmt::Display for Traffic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = match self.request {
+            Some(_) => "acknowledged request",
+            None => "data",
+        };
+        if self.from == self.to {
+            return write!(f, "{kind} between {}", checker::listed(&self.from));
+        }
+        let (from, to) = (self.from.join(" or "), self.to.join(" or "));
+        write!(f, "{kind} from {from} to {to}")
+    }
+}
+
+/// Traffic on at least one of the links from `from` to `to`.
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct RawTraffic {
+    /// The programs that open the connections.
+    #[schemars(length(min = 1), extend("examples" = [["peer0"]]))]
+    from: Vec<String>,
+    /// The programs that accept them.
+    #[schemars(length(min = 1), extend("examples" = [["peer1"]]))]
+    to: Vec<String>,
+    /// A regular expression for "METHOD PATH", a newline and the body of a request that got a 2xx
+    /// response. If absent, any data in any protocol counts.
+    request: Option<String>,
+}
+
+impl RawTraffic {
+    pub(super) fn read(self, at: &mut At<'_, '_>, scenario: &Scenario) -> Traffic {
+        for name in self.from.iter().chain(&self.to) {
+            is_process(at, "traffic", name, scenario);
+        }
+        let traffic = Traffic {
+            from: self.from,
+            to: self.to,
+            request: request_pattern(at, "traffic", self.request.as_deref()),
+        };
+        if !scenario.links().any(|link| traffic.includes(link)) {
+            let message = format!("no link can carry {traffic}: see `needs` of these processes");
+            at.error("traffic", message);
+        }
+        traffic
+    }
+}
+
+/// Compiles the regular expression of a `request` key, and reports an invalid one at `key`.
+pub(super) fn request_pattern(
+    at: &mut At<'_, '_>,
+    key: &str,
+    pattern: Option<&str>,
+) -> Option<Expected> {
+    Regex::new(pattern?)
+        .map(Expected::Matches)
+        .map_err(|error| at.error(key, format!("invalid regular expression: {error}")))
+        .ok()
+}
