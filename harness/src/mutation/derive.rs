@@ -10,7 +10,7 @@ use workloads::variant::Variant;
 
 use super::outcome::Untested;
 use super::wrapper::Config;
-use super::{Baseline, Mutant, Target};
+use super::{Baseline, Mutant, Target, cluster};
 use crate::grade::GradeRequest;
 
 /// Default delay of peer messages if the workload only promises convergence.
@@ -28,6 +28,11 @@ pub fn derive(variant: Variant, baselines: &[Baseline]) -> io::Result<Option<Mut
     let mut is_implemented = false;
     for baseline in baselines {
         requests.push(match baseline.target.item().kind {
+            ItemKind::Cluster(_) if cluster::VARIANTS.contains(&variant) => {
+                let request = cluster::derive(variant, &baseline.target);
+                is_implemented |= request.is_some();
+                request
+            }
             ItemKind::Cluster(_) | ItemKind::Suite(_) => None,
             ItemKind::Run(_) | ItemKind::Transcript(_) => {
                 is_implemented = true;

@@ -5,6 +5,7 @@
 //! compares the results with the expectation. [`wrapper`] is the process that implements the
 //! variants of programs on stdin and stdout.
 
+mod cluster;
 mod derive;
 mod outcome;
 mod target;

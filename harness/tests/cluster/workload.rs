@@ -81,6 +81,7 @@ fn the_reference_is_linearizable_and_its_history_is_what_check_reads() {
         [
             "start valid",
             "crash valid",
+            "the replicas exchanged data valid 0/0",
             "progress valid",
             "consistency valid 10/10"
         ],

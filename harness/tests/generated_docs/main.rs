@@ -2,6 +2,7 @@
 //! without, the test fails when one differs from what the data say.
 
 mod anomalies;
+mod clusters;
 #[path = "../exact/table.rs"]
 mod languages;
 mod markdown;
@@ -46,6 +47,7 @@ fn languages() -> String {
 fn parts() -> Vec<(&'static str, &'static str, String)> {
     vec![
         ("writing-a-node.md", "mistakes", protocol::mistakes()),
+        ("clusters.md", "requirements", clusters::requirements()),
         ("formats.md", "exit-codes", protocol::exit_codes()),
     ]
 }

@@ -2,6 +2,7 @@
 //! programs must keep them, and explanations must be true. The programs are in `programs/`.
 
 mod availability;
+mod clusters;
 #[path = "../exercises/desk.rs"]
 #[expect(dead_code, reason = "shared with the tests of exercises")]
 mod desk;

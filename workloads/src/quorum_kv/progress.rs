@@ -10,6 +10,9 @@ use super::settings::Settings;
 
 const NAME: &str = "progress";
 
+/// Number of failed requests that are tolerated in addition to the threshold, as in runs on stdio.
+const SLACK: usize = 2;
+
 /// How operations ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Counts {
@@ -38,14 +41,6 @@ impl Counts {
         }
         counts
     }
-
-    /// Which part of the operations certainly happened.
-    fn share(&self) -> f64 {
-        match self.writes + self.reads {
-            0 => 1.0,
-            all => (self.acknowledged + self.read) as f64 / all as f64,
-        }
-    }
 }
 
 pub(super) fn check(settings: &Settings, ops: &[Done]) -> CheckResult {
@@ -55,8 +50,8 @@ pub(super) fn check(settings: &Settings, ops: &[Done]) -> CheckResult {
         (counts.reads > 0 && counts.found == 0).then(|| no_read(settings, ops, counts)),
     ];
     let mut anomalies: Vec<Anomaly> = anomalies.into_iter().flatten().collect();
-    if anomalies.is_empty() && counts.share() < settings.availability {
-        anomalies.push(too_few(settings, ops, counts));
+    if anomalies.is_empty() {
+        anomalies.extend(unavailable(settings, ops));
     }
     let result = if anomalies.is_empty() && (counts.writes == 0 || counts.reads == 0) {
         let what = match counts.writes + counts.reads {
@@ -116,20 +111,55 @@ fn no_read(settings: &Settings, ops: &[Done], counts: Counts) -> Anomaly {
     never_acknowledged(first, format!("{what} {}", guess(&error, "workload.read")))
 }
 
-fn too_few(settings: &Settings, ops: &[Done], counts: Counts) -> Anomaly {
-    let (first, error, share) = most_frequent(ops.iter());
-    let what = format!(
-        "{:.0} % of the operations were answered, and {:.0} % have to be: {}, {share}.",
-        100.0 * counts.share(),
-        100.0 * settings.availability,
-        error.text
-    );
-    let what = format!("{what} {}", guess(&error, "workload.write"));
-    let anomaly = Anomaly::new("unavailable", what);
-    match first {
-        Some(done) => anomaly.with_op(&done.op),
-        None => anomaly,
+/// Returns the first violation of the threshold: by kind of request, by replica, or by both.
+///
+/// Replicas count separately because a timeout blocks a client, so a replica that hangs gets only
+/// a small share of the requests.
+fn unavailable(settings: &Settings, ops: &[Done]) -> Option<Anomaly> {
+    let mut groups: BTreeMap<(u8, String), Vec<&Done>> = BTreeMap::new();
+    for done in ops {
+        let (kind, node) = (&done.op.invocation.f, &done.op.invocation.node);
+        let error = done.op.completion.error.as_ref();
+        if settings.may_refuse.contains(node) || error.is_some_and(|e| e.name == "interrupted") {
+            continue;
+        }
+        let names = [
+            format!("{kind} requests"),
+            format!("requests to {node}"),
+            format!("{kind} requests to {node}"),
+        ];
+        for key in (0..).zip(names) {
+            groups.entry(key).or_default().push(done);
+        }
     }
+    groups.iter().find_map(|((_, requests), group)| {
+        let total = group.len();
+        let slack = if settings.availability < 1.0 {
+            SLACK
+        } else {
+            0
+        };
+        let allowed = slack + total - (total as f64 * settings.availability).ceil() as usize;
+        let failed: Vec<&Done> = group.iter().copied().filter(|d| !d.op.is_ok()).collect();
+        let first = failed.first().filter(|_| failed.len() > allowed)?;
+        let mut errors: BTreeMap<(&str, Option<i64>), (usize, &str)> = BTreeMap::new();
+        for error in failed.iter().filter_map(|d| d.op.completion.error.as_ref()) {
+            let entry = errors.entry((&error.name, error.code));
+            entry.or_insert((0, &error.text)).0 += 1;
+        }
+        let errors = errors.values().map(|(n, text)| format!("{n} x {text}"));
+        let request = &first.op.invocation;
+        let summary = format!(
+            "Unavailable: {} of {total} {requests} failed, expected at most {allowed}. Errors: {}. \
+             First failure: {} at {} at {:.3} s.",
+            failed.len(),
+            errors.collect::<Vec<_>>().join(", "),
+            request.f,
+            request.node,
+            request.time_ns as f64 / 1e9,
+        );
+        Some(Anomaly::new("unavailable", summary).with_op(&first.op))
+    })
 }
 
 fn never_acknowledged(first: Option<&Done>, what: String) -> Anomaly {

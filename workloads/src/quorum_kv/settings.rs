@@ -35,9 +35,12 @@ pub struct Settings {
     /// Which part of the operations are reads, where a client says nothing else.
     #[schemars(range(min = 0, max = 1))]
     pub read_share: f64,
-    /// Which part of the operations must be acknowledged or answered, at least.
+    /// The share of the requests of each kind that every replica must complete: by default 0.9, or
+    /// 0 (no check) if the scenario has faults.
     #[schemars(range(min = 0, max = 1))]
     pub availability: f64,
+    /// Replicas that are exempt from `availability`, because faults leave them without a quorum.
+    pub may_refuse: Vec<String>,
     #[serde(flatten)]
     pub(crate) written: WrittenMapping,
     /// Operations as HTTP.
@@ -79,7 +82,8 @@ impl Default for Settings {
             time_limit_s: 3.0,
             timeout_ms: 1000,
             read_share: 0.5,
-            availability: 0.0,
+            availability: 0.9,
+            may_refuse: Vec::new(),
             written: WrittenMapping::default(),
             mapping: Mapping::default(),
             clients: Vec::new(),

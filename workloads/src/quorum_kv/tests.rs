@@ -326,17 +326,10 @@ fn whoever_answers_next_to_nothing_earns_no_points() {
         let checks = judge(&settings, &record);
         (checks[0].clone(), checks[1].figures["points"].clone())
     };
-    let (progress, points) = judged(0.7);
+    let (progress, points) = judged(1.0);
     assert_eq!((progress.verdict, points), (Verdict::Invalid, json!(0)));
     assert_eq!(progress.anomalies[0].kind, "unavailable");
-    assert!(
-        progress.summary.starts_with(
-            "67 % of the operations were answered, and 70 % have to be: answered 503 `too busy`, \
-             1 of 3 times."
-        ),
-        "{}",
-        progress.summary
-    );
-    let (progress, points) = judged(0.6);
+    assert_eq!(progress.anomalies[0].ops, [4]);
+    let (progress, points) = judged(0.9);
     assert_eq!((progress.verdict, points), (Verdict::Valid, json!(10)));
 }

@@ -30,6 +30,15 @@ pub(super) fn workload(
     scenario: &Scenario,
 ) -> Settings {
     settings.mapping.check(file);
+    let root = file.at("");
+    let has_faults = root.has("cut") || root.has("fault");
+    let at = &mut file.at("workload");
+    if has_faults && !at.has("availability") {
+        settings.availability = 0.0;
+    }
+    for name in &settings.may_refuse {
+        is_process(at, "may_refuse", name, scenario);
+    }
     for i in 0..clients.len() {
         let at = &mut file.at(&format!("client.{i}"));
         let (above, rest) = clients.split_at_mut(i);

@@ -20,7 +20,7 @@ use crate::random::Seed;
 use crate::toml_file::{FileErrors, schema_of};
 use crate::transcript::Case;
 use crate::variant::VariantTables;
-use crate::workload::Workload;
+use crate::workload::{Requirement, Workload};
 
 /// Number of runs for each check of a workload.
 const RUNS_EACH: u32 = 3;
@@ -38,6 +38,8 @@ pub struct Suite {
     pub items: Vec<Item>,
     /// The exceptions and delays for `check-suite`.
     pub variants: VariantTables,
+    /// The promises of a suite of clusters. The `check` of each is the id of an item.
+    pub requirements: Vec<Requirement>,
 }
 
 /// One row of the table of points.
@@ -228,6 +230,7 @@ impl Suite {
             notes: None,
             items: checks.iter().enumerate().map(item).collect(),
             variants: VariantTables::new(),
+            requirements: Vec::new(),
         }
     }
 

@@ -9,10 +9,12 @@ use super::{ClusterItem, Item, ItemKind, RunItem, Suite};
 use crate::options::MOST_POINTS;
 use crate::registry::{load_workload, workload_of};
 use crate::rules::WrittenRule;
-use crate::toml_file::{At, FileErrors, TomlFile};
+use crate::toml_file::{At, FileErrors, TomlFile, prose};
 use crate::transcript::WrittenCase;
 use crate::variant::{self, VariantTables};
+use crate::workload::{Bug, Requirement};
 use crate::workload_file::Find;
+use crate::workload_file::written::WrittenRequirement;
 
 /// A suite as it is written.
 #[derive(Deserialize, JsonSchema)]
@@ -24,6 +26,9 @@ pub(super) struct SuiteFile {
     /// Exceptions and delays for `splitbrain check-suite`, by the name of a variant or a bug.
     #[serde(default)]
     variant: VariantTables,
+    /// The promises that a cluster must keep, each with the item that enforces it.
+    #[serde(default)]
+    requirement: BTreeMap<String, WrittenRequirement>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -131,10 +136,39 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
             name: head.name,
             title: head.title,
             notes: head.notes,
+            requirements: read_requirements(file, &written.requirement, &items),
             variants: read_variants(file, written.variant, &items),
             items,
         }
     })
+}
+
+fn read_requirements(
+    file: &mut TomlFile<'_>,
+    tables: &BTreeMap<String, WrittenRequirement>,
+    items: &[Item],
+) -> Vec<Requirement> {
+    let ids: Vec<_> = items.iter().map(|item| (&*item.id, &*item.id)).collect();
+    let mut requirements = Vec::new();
+    for (name, table) in file.in_order("requirement", tables) {
+        let at = &mut file.at(&format!("requirement.{name}"));
+        let item = at.choose("check", &table.check, &ids);
+        requirements.extend(item.map(|item| Requirement {
+            name: prose(name),
+            text: prose(&table.text),
+            check: prose(item),
+            bug: table.bug.as_deref().map(|name| Bug {
+                node: "",
+                name: prose(name),
+                doc: String::new(),
+                fails: None,
+                anomalies: Vec::new(),
+                nemesis: Vec::new(),
+                node_count: 1,
+            }),
+        }));
+    }
+    requirements
 }
 
 fn read_variants(file: &mut TomlFile<'_>, tables: VariantTables, items: &[Item]) -> VariantTables {

@@ -11,7 +11,7 @@ mod checks;
 mod requirements;
 #[cfg(test)]
 mod tests;
-mod written;
+pub(crate) mod written;
 
 use serde_json::Value;
 

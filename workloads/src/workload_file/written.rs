@@ -86,11 +86,12 @@ pub(super) struct WrittenCheck {
 }
 
 #[derive(Deserialize, JsonSchema)]
-pub(super) struct WrittenRequirement {
+pub(crate) struct WrittenRequirement {
     /// The promise, as a sentence for students.
-    pub(super) text: String,
-    /// The check that enforces it: one of this workload, or one that every run has.
-    pub(super) check: String,
+    pub(crate) text: String,
+    /// The check that enforces it: one of this workload, one that every run has, or an item of
+    /// this suite.
+    pub(crate) check: String,
     /// A `[bug.NAME]` that breaks this requirement and no other.
-    pub(super) bug: Option<String>,
+    pub(crate) bug: Option<String>,
 }

@@ -1,0 +1,117 @@
+//! The cluster suites: every item has a requirement, and catches a program that breaks it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use nodes::quorum::QUORUM_BUGS;
+use serde_json::Value;
+use workloads::scenario;
+use workloads::suite::{ItemKind, Suite, built_in};
+
+use super::PROGRAMS;
+use super::desk::Desk;
+
+const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
+
+fn suite(name: &str) -> Suite {
+    built_in(name).expect("built in").suite().expect("a suite")
+}
+
+/// Returns the replacements that turn a correct program into each bug.
+fn bugs() -> BTreeMap<String, Vec<(String, String)>> {
+    toml::from_str(include_str!("programs/cluster_bugs.toml")).expect("valid TOML")
+}
+
+/// Runs one item on the suite's correct Python programs with these replacements.
+fn verdict(desk: &Desk, suite: &Suite, id: &str, replacements: &[(String, String)]) -> Value {
+    let item = suite.items.iter().find(|item| item.id == id);
+    let ItemKind::Cluster(cluster) = &item.expect("an item").kind else {
+        panic!("{id} is not a cluster");
+    };
+    let base = scenario::built_in(&cluster.scenario)
+        .expect("built in")
+        .text;
+    let text = format!("{base}\n{}", cluster.more)
+        .replace(r#"build = ["go", "build", "-o", "/dev/null", "."]"#, "")
+        .replace(r#"["go", "run", "."]"#, r#"["python3", "main.py"]"#);
+    desk.write("scenario.toml", &text);
+    let processes = scenario::Scenario::parse(&text).expect("valid").processes;
+    for process in &processes {
+        let dir = process.dir.trim_start_matches("second/");
+        let source = match (suite.name.starts_with("quorum"), dir) {
+            (true, "client") => format!("{PROGRAMS}/quorum_store/client.py"),
+            (true, _) => format!("{PROGRAMS}/quorum_store/replica.py"),
+            (false, _) => format!("$ROOT/nodes/programs/{}/{dir}/main.py", suite.name),
+        };
+        let correct = desk.text(&format!("cat {source}"));
+        let replace = |text: String, (old, new): &(String, String)| text.replace(old, new);
+        let program = replacements.iter().fold(correct, replace);
+        desk.write(&format!("work/{dir}/main.py"), &program);
+    }
+    desk.json("cluster ./scenario.toml --dir work --seed 1")["verdict"].clone()
+}
+
+#[test]
+fn every_item_has_a_requirement_and_every_requirement_a_bug() {
+    let bugs = bugs();
+    for suite in SUITES.map(suite) {
+        let items: BTreeSet<_> = suite.items.iter().map(|item| &*item.id).collect();
+        let mapped: BTreeSet<_> = suite.requirements.iter().map(|one| one.check).collect();
+        assert_eq!(items, mapped, "{}", suite.name);
+        for requirement in &suite.requirements {
+            let name = requirement.bug.as_ref().expect("a bug").name;
+            let is_in_zoo = QUORUM_BUGS.iter().any(|bug| bug.name == name);
+            assert!(bugs.contains_key(name) || is_in_zoo, "{name}");
+        }
+    }
+}
+
+/// Covers `quorum-kv`, or all four suites if `ALL_CLUSTER_SUITES` is set.
+#[test]
+fn each_item_passes_the_correct_program_and_catches_its_bugs() {
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
+    let count = std::env::var_os("ALL_CLUSTER_SUITES").map_or(1, |_| SUITES.len());
+    let bugs = bugs();
+    for suite in SUITES.into_iter().take(count).map(suite) {
+        for item in &suite.items {
+            let actual = verdict(&desk, &suite, &item.id, &[]);
+            assert_eq!(actual, "valid", "{}/{}", suite.name, item.id);
+        }
+        for requirement in &suite.requirements {
+            // The `cluster` tests run the bugs of the zoo.
+            let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(bug.name)) else {
+                continue;
+            };
+            let actual = verdict(&desk, &suite, requirement.check, bug);
+            assert_eq!(actual, "invalid", "{}/{}", suite.name, requirement.name);
+        }
+    }
+}
+
+fn assert_no_traffic(desk: &Desk, args: &str) {
+    let grade = desk.json(&format!("grade {args}"));
+    assert_eq!(grade["points"], 0, "{grade:#}");
+    let checks = grade["items"][0]["runs"][0]["checks"].as_array();
+    let mut checks = checks.expect("checks").iter();
+    let is_found = checks.any(|check| check["anomalies"][0]["type"] == "no-traffic");
+    assert!(is_found, "{grade:#}");
+}
+
+#[test]
+fn a_client_that_only_writes_the_expected_file_earns_nothing() {
+    let Some(desk) = Desk::with(&["go"]) else {
+        return;
+    };
+    let args = format!("quorum-kv --item peer2-left-out --dir {PROGRAMS}/quorum_fake");
+    assert_no_traffic(&desk, &args);
+}
+
+#[test]
+fn replicas_that_bypass_the_links_earn_nothing() {
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
+    let args = format!("quorum-kv-http --item calm --bin {PROGRAMS}/http_one_store.py -- tcp");
+    assert_no_traffic(&desk, &args);
+}
