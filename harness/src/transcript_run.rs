@@ -232,6 +232,7 @@ impl Session<'_> {
                 }
             }
             NodeEventKind::LineTooLong { prefix, .. } => self.on_line(&prefix),
+            NodeEventKind::Unterminated(_) => {}
             NodeEventKind::PartialLine(line) => self.on_line(&line),
         }
         if self.record.is_full() {

@@ -67,6 +67,34 @@ pub fn visible(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
+/// Removes ANSI control sequences (ECMA-48 CSI), which set colours and move the cursor.
+#[must_use]
+pub fn strip_ansi(text: &str) -> String {
+    let mut parts = text.split("\u{1b}[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.trim_start_matches(|c| matches!(c, ' '..='?'));
+        plain += rest
+            .strip_prefix(|c| matches!(c, '@'..='~'))
+            .unwrap_or(rest);
+    }
+    plain
+}
+
+/// Returns whether a line of stderr only logs a sent or received message, as Maelstrom's libraries
+/// do. Errors and the indented lines of stack traces never count.
+pub(crate) fn is_message_log(line: &str) -> bool {
+    const VERBS: [&str; 6] = ["receiv", "recv", "sent", "send", "<", ">"];
+    const ERRORS: [&str; 5] = ["error", "exception", "panic", "fail", "unknown"];
+    let line = line.to_lowercase();
+    let Some((prefix, json)) = line.split_once('{') else {
+        return false;
+    };
+    let has_any = |words: &[&str]| words.iter().any(|word| prefix.contains(word));
+    let is_message = json.contains("type") && (has_any(&VERBS) || json.contains("dest"));
+    is_message && !has_any(&ERRORS) && !prefix.starts_with(char::is_whitespace)
+}
+
 /// Control characters, and characters that hide text or change its direction.
 fn is_invisible(c: char) -> bool {
     c.is_control()
@@ -105,6 +133,25 @@ mod tests {
             "a\\u{1b}[31mb\\r\\n\\u{202e}"
         );
         assert_eq!(visible("a\tb"), "a b");
+    }
+
+    #[test]
+    fn colour_codes_are_removed() {
+        let coloured = "\u{1b}[0m\u{1b}[1;38;5;9merror\u{1b}[m: a[0]\u{1b}[2K\u{1b}[3";
+        assert_eq!(strip_ansi(coloured), "error: a[0]");
+    }
+
+    #[test]
+    fn message_logs_differ_from_errors_that_quote_a_message() {
+        for (line, expected) in [
+            (r#"2024/01/02 Received {c1 n0 {"type":"read"}}"#, true),
+            (r#"{"src":"n0","dest":"n1","body":{"type":"tell"}}"#, true),
+            (r#"ValueError: cannot send {'type': 'read'}"#, false),
+            (r#"    send(dest, {"type": "read_ok"})"#, false),
+            ("KeyError: 'type'", false),
+        ] {
+            assert_eq!(is_message_log(line), expected, "{line}");
+        }
     }
 
     #[test]

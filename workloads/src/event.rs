@@ -68,6 +68,9 @@ pub const WRITTEN_BY: &str = "written by ";
 /// Begins the `why` of a reply that a service made from an outdated value; the newest one follows.
 pub const STALE: &str = "stale: the key holds ";
 
+/// The `why` of a message that a lossy link dropped at random.
+pub const LOST: &str = "lost";
+
 impl MessageEvent {
     /// The participant that wrote a message which is sent. Right programs forward requests in a
     /// client's name, and answer in another node's.

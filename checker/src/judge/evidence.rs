@@ -37,10 +37,14 @@ impl<'a, O: Object> Evidence<'a, O> {
 
     /// The violation that a rule found.
     pub(super) fn of_witness(&self, witness: &Witness<OpOf<O>>, budget: &Budget<'_>) -> Violation {
-        if let Some(violation) = self.aborted_read(witness) {
-            return violation;
+        let (summary, mut steps) = self.object.why(&self.explainer, witness);
+        if let Some((reader, writer, did)) = self.failed_source(witness) {
+            if self.history.ops[writer as usize].call < self.explainer.recorded(reader).ret {
+                return self.aborted_read(reader, writer, did);
+            }
+            // A failed write that began after the read had ended is not the source of the value.
+            steps = vec!["No operation that began before it ended has that value.".to_owned()];
         }
-        let (summary, steps) = self.object.why(&self.explainer, witness);
         let mut concerned = witness.ops.clone();
         concerned.sort_unstable_by_key(|op| self.explainer.op(*op).call);
         concerned.dedup();
@@ -92,8 +96,8 @@ impl<'a, O: Object> Evidence<'a, O> {
         .ops
     }
 
-    /// An aborted read: the value was written by an operation that failed.
-    fn aborted_read(&self, witness: &Witness<OpOf<O>>) -> Option<Violation> {
+    /// Returns the reader of a value that only failed operations wrote, and the first of those.
+    fn failed_source(&self, witness: &Witness<OpOf<O>>) -> Option<(u32, u32, &OpOf<O>)> {
         let (Kind::ThinAir | Kind::NeverPut, [op, ..]) = (witness.kind, &witness.ops[..]) else {
             return None;
         };
@@ -108,20 +112,25 @@ impl<'a, O: Object> Evidence<'a, O> {
             written.is_some_and(|value| unwritten.contains(&value))
         };
         let (writer, did) = self.part.failed.iter().find(wrote)?;
-        let recorded = &self.history.ops[*writer as usize];
+        Some((*op, *writer, did))
+    }
+
+    /// An aborted read: the value was written by an operation that failed.
+    fn aborted_read(&self, op: u32, writer: u32, did: &OpOf<O>) -> Violation {
+        let recorded = &self.history.ops[writer as usize];
         let did = self.object.did(did, &self.history.values);
-        let mut ops = vec![*writer, self.part.numbers[*op as usize]];
+        let mut ops = vec![writer, self.part.numbers[op as usize]];
         ops.sort_unstable();
-        Some(Violation {
+        Violation {
             key: self.part.key,
             element: self.part.element,
             kind: "aborted-read",
             summary: format!(
                 "{}, which comes from an operation that failed.",
-                self.explainer.sentence(*op)
+                self.explainer.sentence(op)
             ),
             steps: vec![
-                format!("{}.", capital(&self.explainer.describe_as(*writer, &did))),
+                format!("{}.", capital(&self.explainer.describe_as(writer, &did))),
                 format!(
                     "In line {} it was told that this failed: it did not happen, and must not be \
                      seen. If it may have happened, the answer has to be `info`.",
@@ -130,7 +139,7 @@ impl<'a, O: Object> Evidence<'a, O> {
             ],
             proof: ops.clone(),
             ops,
-        })
+        }
     }
 
     /// The violation that a search found: an operation that fits no order of those in the window.

@@ -257,7 +257,7 @@ fn needed<V: Copy + Eq + Hash>(
             chain.push(at as u32);
             let Some(&writer) = writers.get(&(ops[at].key, value)) else {
                 return Err(UnwrittenRead {
-                    aborted: aborted(ops, ops[at].key, value),
+                    aborted: aborted(ops, &ops[at], value),
                     ops: chain,
                 });
             };
@@ -270,10 +270,11 @@ fn needed<V: Copy + Eq + Hash>(
     Ok(needed)
 }
 
-/// The aborted write of a value.
-fn aborted<V: Copy + Eq>(ops: &[SessionOp<V>], key: u32, value: V) -> Option<u32> {
+/// Returns the aborted write of a value, unless it began after the read had ended.
+fn aborted<V: Copy + Eq>(ops: &[SessionOp<V>], read: &SessionOp<V>, value: V) -> Option<u32> {
     let is_it = |op: &SessionOp<V>| {
-        op.key == key && matches!(op.timed.op, Access::Aborted(it) if it == value)
+        let is_in_time = op.key == read.key && op.timed.call < read.timed.ret;
+        is_in_time && matches!(op.timed.op, Access::Aborted(it) if it == value)
     };
     ops.iter().position(is_it).map(|at| at as u32)
 }

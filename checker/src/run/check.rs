@@ -130,6 +130,19 @@ impl CheckResult {
         }
     }
 
+    /// Appends a sentence to the summary of an anomaly, and to its copy in the check's summary.
+    ///
+    /// # Panics
+    /// If there is no anomaly at this position.
+    pub fn extend_summary(&mut self, anomaly: usize, sentence: &str) {
+        let summary = &mut self.anomalies[anomaly].summary;
+        let extended = format!("{summary} {sentence}");
+        if anomaly == 0 {
+            self.summary = self.summary.replacen(&*summary, &extended, 1);
+        }
+        *summary = extended;
+    }
+
     /// Adds a figure.
     #[must_use]
     pub fn with_figure(mut self, name: &str, value: impl Into<Value>) -> Self {

@@ -35,7 +35,7 @@ pub(crate) struct Cli {
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub(super) quiet: bool,
 
-    /// Say more on stderr: problems of nodes as they happen.
+    /// Print full reports, and log the problems of nodes to stderr as they happen.
     #[arg(short, long, global = true)]
     pub(super) verbose: bool,
 }

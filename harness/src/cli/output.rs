@@ -73,9 +73,12 @@ impl Output {
         }
     }
 
-    /// The report of a run.
+    /// The report of a run; the full report with `-v`.
     pub(super) fn report(&self, verdict: &VerdictDocument) -> String {
-        render::run_report(verdict, self.style())
+        match self.verbose {
+            true => render::full_run_report(verdict, self.style()),
+            false => render::run_report(verdict, self.style()),
+        }
     }
 
     /// The report on a history; with all levels if one was asked for.

@@ -161,6 +161,7 @@ impl<'a> Member<'a> {
                 }
             }
             NodeEventKind::LineTooLong { prefix, .. } => self.stdout.append(&prefix),
+            NodeEventKind::Unterminated(_) => {}
             NodeEventKind::PartialLine(line) => self.stdout.append(&line),
             NodeEventKind::Exited(exit) => {
                 // One that was started again is not the one that ended.

@@ -42,12 +42,30 @@ pub(super) fn no_setup_ok(id: &str, limit_s: f64, msg_id: u64, reply: &str) -> (
     (what, hint)
 }
 
+const NEWLINE_HINT: &str = "End every message with a newline (\\n), then flush stdout.";
+
 impl Core<'_> {
+    /// Records that a node's output pauses after `text`, without a newline. This never affects the
+    /// run or its verdict, only the explanation of a later timeout.
+    pub fn note_unterminated(&mut self, node: usize, text: &[u8]) {
+        self.nodes[node].unterminated = Some(text.to_vec());
+    }
+
+    /// Describes the message that a node has written without a newline, if there is one.
+    pub(super) fn missing_newline(&self, node: usize) -> Option<String> {
+        let text = quote(self.nodes[node].unterminated.as_ref()?);
+        let id = &self.nodes[node].id;
+        Some(format!("{id} wrote a message without a newline: {text}"))
+    }
+
     /// That a node did not answer `init` in time, and what to do about it.
     pub(super) fn no_init_ok(&self, node: usize) -> (String, String) {
         let id = &self.nodes[node].id;
         let limit_s = self.plan.options.init_timeout as f64 / 1000.0;
         let what = format!("{id} did not answer init within {limit_s} s");
+        if let Some(cause) = self.missing_newline(node) {
+            return (format!("{cause}. So {what}."), NEWLINE_HINT.to_owned());
+        }
         match &self.nodes[node].said {
             Some(line) => (
                 format!("{what}, but wrote {line}."),
@@ -71,9 +89,9 @@ impl Core<'_> {
             |l| l.flush,
         );
         format!(
-            "The usual cause is output that stays in a buffer: {flush}. Otherwise the answer \
-             lacks its newline, or the program needs longer to start (--init-timeout MS), waits \
-             for the end of its input, or does not handle init."
+            "The usual cause is output that stays in a buffer: {flush}. Otherwise the program \
+             needs longer to start (--init-timeout MS), waits for the end of its input, or does \
+             not handle init."
         )
     }
 

@@ -233,7 +233,10 @@ impl Core<'_> {
             self.arm_timeout(slot, deadline_ns);
             return;
         }
-        let text = format!("no answer within {} ms", self.plan.options.timeout);
+        let mut text = format!("no answer within {} ms", self.plan.options.timeout);
+        if let Some(cause) = self.missing_newline(self.clients[slot].node) {
+            text = format!("{cause}, so {text}");
+        }
         self.give_up(slot, "timeout", &text);
     }
 

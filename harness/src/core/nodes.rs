@@ -28,6 +28,8 @@ pub(super) struct Node {
     held_bytes: usize,
     /// The first line that it wrote while an answer to `init` was expected, quoted.
     pub(super) said: Option<String>,
+    /// The output after its last newline, if that looks like a message.
+    pub(super) unterminated: Option<Vec<u8>>,
     /// The last message that it was given.
     pub(super) last_message: Option<Message>,
     /// CPU time in long computations while a request was waiting, since its last response.
@@ -67,6 +69,7 @@ impl Node {
             held: Vec::new(),
             held_bytes: 0,
             said: None,
+            unterminated: None,
             last_message: None,
             computed: Duration::ZERO,
         }
@@ -74,6 +77,7 @@ impl Node {
 
     /// Remembers what it wrote while an answer to `init` was expected.
     pub(super) fn note_line(&mut self, line: &[u8]) {
+        self.unterminated = None;
         if self.state == State::Initialising && self.said.is_none() {
             self.said = Some(quote(line));
         }
@@ -176,6 +180,7 @@ impl Core<'_> {
         self.nodes[node].incarnation += 1;
         self.nodes[node].said = None;
         self.nodes[node].computed = Duration::ZERO;
+        self.nodes[node].unterminated = None;
         self.nodes[node].last_message = None;
         let incarnation = self.nodes[node].incarnation;
         self.record_node(node, NodeEventKind::Starting(incarnation));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::{Envelope, Service};
-use workloads::event::MessageStep;
+use workloads::event::{LOST, MessageStep};
 use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::Stream;
 
@@ -241,7 +241,7 @@ impl Core<'_> {
         let effect = self.router.links.effect(link);
         let share = |percent: u64| percent as f64 / 100.0;
         if draws.lost < self.router.loss.max(share(effect.loss_percent)) {
-            self.record_drop(message, "lost");
+            self.record_drop(message, LOST);
             return;
         }
         let twice = draws.duplicated < self.router.duplicate.max(share(effect.duplicate_percent));

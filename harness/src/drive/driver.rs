@@ -78,6 +78,11 @@ impl<'a, H: Hosts> Driver<'a, H> {
         self.carry_out();
     }
 
+    /// See [`Core::note_unterminated`].
+    pub(super) fn note_unterminated(&mut self, node: usize, text: &[u8]) {
+        self.core.note_unterminated(node, text);
+    }
+
     fn carry_out(&mut self) {
         let mut not_reading = None;
         for output in self.out.drain(..) {

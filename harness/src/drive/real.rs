@@ -147,6 +147,7 @@ impl Driver<'_, Processes<'_>> {
                 prefix,
                 limit_bytes,
             } => self.step(Input::LineTooLong(node, &prefix, limit_bytes)),
+            NodeEventKind::Unterminated(text) => self.note_unterminated(node, &text),
             NodeEventKind::PartialLine(half) => self.step(Input::HalfLine(node, &half)),
             NodeEventKind::Exited(exit) => {
                 let End { how, error } = self.hosts.exited(node, exit);

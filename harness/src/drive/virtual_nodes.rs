@@ -164,6 +164,11 @@ impl Nodes {
         lines.split()
     }
 
+    /// See [`LineSplitter::unterminated`].
+    pub(super) fn unterminated(&self, node: usize) -> Option<Vec<u8>> {
+        self.nodes[node].lines.unterminated().map(<[u8]>::to_vec)
+    }
+
     /// What a node that ended had written of a last line.
     pub(super) fn half_line(&mut self, node: usize) -> Option<Bytes> {
         let fresh = LineSplitter::new(self.limits.line_bytes);

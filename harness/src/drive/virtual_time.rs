@@ -156,6 +156,9 @@ impl Driver<'_, Nodes> {
                 for piece in self.hosts.split(node, &bytes) {
                     self.piece(node, &piece);
                 }
+                if let Some(text) = self.hosts.unterminated(node) {
+                    self.note_unterminated(node, &text);
+                }
             }
             What::Stderr(bytes) => self.hosts.log(node, &bytes, self.now_ns),
             What::Exited(exit) => {

@@ -45,6 +45,8 @@ pub enum NodeEventKind {
         /// Maximum length of a line.
         limit_bytes: usize,
     },
+    /// The output pauses after a JSON object that has no newline so far.
+    Unterminated(Bytes),
     /// The output ended in the middle of a line.
     PartialLine(Bytes),
     /// The process is gone, with all the processes it started, and all it wrote was reported.

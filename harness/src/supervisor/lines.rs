@@ -72,6 +72,14 @@ impl LineSplitter {
         pieces
     }
 
+    /// The buffered output, if it looks like a short JSON object that lacks its newline.
+    pub(crate) fn unterminated(&self) -> Option<&[u8]> {
+        let rest = &self.buffer[..];
+        let is_object =
+            rest.len() <= PREFIX_BYTES && rest.starts_with(b"{") && rest.contains(&b'}');
+        is_object.then_some(rest)
+    }
+
     /// The last line, if the output ended without a newline.
     pub(crate) fn finish(self) -> Option<Bytes> {
         (!self.skipping && !self.buffer.is_empty()).then(|| self.buffer.freeze())

@@ -122,7 +122,8 @@ impl StderrLog {
 }
 
 fn text(line: &[u8]) -> String {
-    String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line)).into_owned()
+    let line = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line));
+    results::quote::strip_ansi(&line)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use super::limits::Limits;
 use super::lines::{LineSplitter, Piece};
 use super::lock;
 use super::stderr_log::StderrLog;
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use std::sync::Mutex;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -43,6 +43,9 @@ pub(super) async fn pump_stdout(
                         .await;
                 }
             }
+        }
+        if let Some(rest) = splitter.unterminated().map(Bytes::copy_from_slice) {
+            reporter.report(NodeEventKind::Unterminated(rest)).await;
         }
     }
     if let Some(rest) = splitter.finish() {

@@ -47,7 +47,7 @@ fn a_stale_answer_that_was_trusted_is_named() {
         let caught = runs.find(|run| run["verdict"] != "valid").expect(&args);
         assert_eq!(failed(&caught), [check], "{args}");
         let summary = caught["summary"].as_str().expect("a summary");
-        let named = format!("trusted a stale answer of {service}: its read of");
+        let named = format!("received stale data from {service}: its read of");
         assert!(summary.contains(&named), "{summary}");
     }
 }

@@ -11,6 +11,7 @@ mod limits;
 mod replay;
 mod requirements;
 mod seed_tasks;
+mod explanations;
 #[path = "../exact/skip.rs"]
 mod skip;
 mod virtual_time;

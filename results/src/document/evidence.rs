@@ -13,6 +13,20 @@ pub struct Evidence {
     /// Messages, by id.
     #[serde(default)]
     pub messages: Vec<QuotedMessage>,
+    /// The stderr of a node at the moment of the first anomaly.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stderr: Option<StderrExcerpt>,
+}
+
+/// Lines that a node wrote to stderr at one moment of a run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StderrExcerpt {
+    /// The node's id.
+    pub node: String,
+    /// The moment, in nanoseconds since the run began.
+    pub time: u64,
+    /// The lines, without those that only log a message.
+    pub lines: Vec<String>,
 }
 
 impl Evidence {

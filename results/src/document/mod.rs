@@ -19,7 +19,7 @@ pub use checker::run::{LatencyMs, MessageCounts, OpCounts};
 pub use class::{ClassDocument, SharedMistake, Submission};
 pub use confinement::{Confinement, SandboxLevel};
 pub use environment::{EnvironmentDocument, FileRole, Harness, Processor, ProgramFile};
-pub use evidence::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep};
+pub use evidence::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep, StderrExcerpt};
 pub use grade::{GradeDocument, ItemResult, Mismatch};
 pub use several::TestsDocument;
 pub use stats::{LinkCounts, Stats};

@@ -227,6 +227,7 @@ fn evidence() -> Evidence {
         ..add.clone()
     };
     Evidence {
+        stderr: None,
         ops: vec![add, read],
         messages: vec![
             message(113, "c2", "n2", r#"{"type":"add","delta":3,"msg_id":9}"#),

@@ -17,7 +17,7 @@ pub use page::{Links, campaign_page, class_page, grade_page, history_page, run_p
 pub use quick_junit::SerializeError;
 pub use style::Style;
 pub use table::{
-    campaign_report, class_report, full_grade_report, grade_report, history_report, list,
-    run_report, suite_check_report,
+    campaign_report, class_report, full_grade_report, full_run_report, grade_report,
+    history_report, list, run_report, suite_check_report,
 };
 pub use text::wrapped;

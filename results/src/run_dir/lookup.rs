@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::run::{CheckResult, HistoryLine, OpError};
+use checker::run::{Anomaly, CheckResult, HistoryLine, OpError};
 use checker::{EventKind, Verdict};
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::excerpt::stderr_excerpt;
 use super::{JournalLine, RunDir, RunDirError};
-use crate::document::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep};
+use crate::document::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep, VerdictDocument};
 use crate::quote::shorten;
 
 /// Maximum length of a quoted body or value, in characters.
@@ -20,19 +21,25 @@ const MAX_ANOMALIES: usize = 5;
 const MAX_OPS: usize = 12;
 
 /// The operations and messages to quote.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Wanted {
     /// Operations, by the index of their invocation.
     pub ops: BTreeSet<u64>,
     /// Messages, by id.
     pub messages: BTreeSet<u64>,
+    /// The anomaly at whose moment stderr is quoted.
+    pub first: Option<Anomaly>,
 }
 
 impl Wanted {
     /// The operations and messages of these checks' anomalies, limited in number.
     #[must_use]
     pub fn by(checks: &[CheckResult]) -> Self {
-        let mut wanted = Self::default();
+        let at_fault = VerdictDocument::at_fault(checks);
+        let mut wanted = Self {
+            first: at_fault.and_then(|check| check.anomalies.first().cloned()),
+            ..Self::default()
+        };
         let failed = checks
             .iter()
             .filter(|check| check.verdict != Verdict::Valid);
@@ -61,7 +68,15 @@ pub(super) fn quote(dir: &RunDir, wanted: &Wanted) -> Result<Evidence, RunDirErr
         ids.extend(op.end.as_ref().and_then(|end| end.message));
     }
     let messages = quote_messages(dir, &ids)?;
-    Ok(Evidence { ops, messages })
+    let mut evidence = Evidence {
+        ops,
+        messages,
+        stderr: None,
+    };
+    if let Some(anomaly) = &wanted.first {
+        evidence.stderr = stderr_excerpt(dir, anomaly, &evidence);
+    }
+    Ok(evidence)
 }
 
 /// The fields that decide whether a line of the history is wanted.

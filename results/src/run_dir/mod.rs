@@ -4,6 +4,7 @@
 //! `journal.jsonl.zst` and `nodes/` during the run, and last, atomically, `verdict.json`.
 
 mod error;
+mod excerpt;
 mod files;
 mod history;
 mod hold;

@@ -205,6 +205,7 @@ fn operations_and_messages_are_found_in_the_record() {
     let wanted = Wanted {
         ops: [0, 1].into(),
         messages: [3].into(),
+        first: None,
     };
     let evidence = dir.quote(&wanted).expect("found");
     insta::assert_json_snapshot!(evidence);

@@ -14,3 +14,4 @@ mod tests;
 
 pub use model::{Finding, Op, Trace};
 pub use read::Extent;
+pub(crate) use read::log_of;

@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 
 use super::model::{Fault, Finding, Message, Op, Step, Trace};
 use crate::document::VerdictDocument;
-use crate::quote::shorten_bytes;
+use crate::quote::{shorten_bytes, strip_ansi};
 use crate::run_dir::{
     JournalEvent, JournalLine, MAX_RECORD_BYTES, RunDir, RunDirError, open_regular,
 };
@@ -257,7 +257,7 @@ fn kind_of(body: &str) -> String {
 }
 
 /// The beginning of a log, each line with the time that the file beside it has for its offset.
-pub(super) fn log_of(path: &Path, most_bytes: u64) -> Vec<(u64, String)> {
+pub(crate) fn log_of(path: &Path, most_bytes: u64) -> Vec<(u64, String)> {
     let read = |path: &Path, most_bytes: u64| {
         let mut bytes = Vec::new();
         // What cannot be read is shown as empty.
@@ -283,7 +283,8 @@ pub(super) fn log_of(path: &Path, most_bytes: u64) -> Vec<(u64, String)> {
             time_us = time_ns / 1000;
         }
         offset += line.len();
-        lines.push((time_us, shorten_bytes(line.trim_ascii_end(), 1000)));
+        let line = strip_ansi(&String::from_utf8_lossy(line.trim_ascii_end()));
+        lines.push((time_us, shorten_bytes(line.as_bytes(), 1000)));
     }
     if log.len() as u64 == most_bytes {
         lines.push((

@@ -14,6 +14,7 @@ use crate::side_channel::{Outcome, SIDE_CHANNEL, SideChannel};
 use crate::workload::{self, Workload};
 
 mod availability;
+mod causes;
 mod guarantee;
 mod guard;
 mod limits;
@@ -24,6 +25,7 @@ mod stats;
 
 pub use stats::{Stats, StatsFold};
 
+use causes::Causes;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
 use guard::Guarded;
@@ -35,6 +37,7 @@ pub struct RunChecks {
     availability: Option<Guarded>,
     rules: Guarded<Vec<CheckResult>>,
     side_channel: Option<Guarded<Outcome>>,
+    causes: Option<Causes>,
     stale_answers: StaleAnswers,
     stats: StatsFold,
     options: RunOptions,
@@ -86,6 +89,7 @@ impl RunChecks {
             side_channel: SideChannel::new(workload, setup.node_ids)
                 .filter(|_| options.has_check(SIDE_CHANNEL))
                 .map(|monitor| Guarded::new(Box::new(monitor))),
+            causes: Causes::new(workload, setup),
             stale_answers: StaleAnswers::default(),
             stats: StatsFold::default(),
             options: options.clone(),
@@ -97,6 +101,9 @@ impl RunChecks {
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
         self.stale_answers.on_event(event);
+        if let Some(causes) = &mut self.causes {
+            causes.on_event(event);
+        }
         self.rules.on_event(event);
         if let Some(monitor) = &mut self.side_channel {
             monitor.on_event(event);
@@ -155,6 +162,9 @@ impl RunChecks {
                     Err(unknown) => Some(unknown),
                 }),
         );
+        if let Some(causes) = &self.causes {
+            causes.explain(&mut checks);
+        }
         // The first three are about the wire, where a stale answer explains nothing.
         for check in &mut checks[3..] {
             self.stale_answers.explain(check);

@@ -1,7 +1,7 @@
 //! What a judgement says, as a document.
 
 use checker::judge::{Judgement, ModelKind, Violation};
-use checker::recorded::{History, Val};
+use checker::recorded::{History, Recorded, Val};
 use checker::{EventKind, Verdict};
 use results::document::{CheckDocument, CheckedOp, check};
 
@@ -17,7 +17,13 @@ pub(super) fn document(
 ) -> CheckDocument {
     let key = |key, element| object(history, key, element);
     let violations = judgement.violations.iter();
-    let violations = violations.map(|violation| in_document(history, violation));
+    let violations = violations.map(|violation| {
+        let mut shown = in_document(history, violation);
+        shown
+            .steps
+            .extend(initial_value_hint(model, history, violation));
+        shown
+    });
     let undecided = judgement
         .undecided
         .iter()
@@ -87,6 +93,30 @@ fn in_document(history: &History, violation: &Violation) -> check::Violation {
         steps: violation.steps.clone(),
         ops: ops.collect(),
     }
+}
+
+/// Suggests `--initial` for a register that returned an unwritten value before any update ended.
+fn initial_value_hint(
+    model: ModelKind,
+    history: &History,
+    violation: &Violation,
+) -> Option<String> {
+    let is_register = matches!(
+        model,
+        ModelKind::Register | ModelKind::CasRegister | ModelKind::Kv
+    );
+    let read = &history.ops()[*violation.ops.first()? as usize];
+    let is_read =
+        |op: &Recorded| matches!(&*history.functions[usize::from(op.function)], "read" | "r");
+    let is_earlier_update = |op: &Recorded| {
+        !is_read(op) && op.key == read.key && op.end == EventKind::Ok && op.ret < read.call
+    };
+    let is_unwritten = is_register && violation.kind == "thin-air-read" && is_read(read);
+    (is_unwritten && !history.ops().iter().any(is_earlier_update)).then(|| {
+        let value = history.values.whole(read.answer);
+        let flag = crate::run::quoted(&value);
+        format!("If the register starts with {value}, pass `--initial {flag}`.")
+    })
 }
 
 /// What an object is called, where there are several.

@@ -36,12 +36,7 @@ def on(m):
     };
     let outcome = two_nodes(&node).with("--init-timeout", "1500").done();
     outcome.assert_invalid().assert_others_judged();
-    let parts = [
-        "n1 did not answer init",
-        "flush=True",
-        "lacks its newline",
-        "--init-timeout",
-    ];
+    let parts = ["n1 did not answer init", "flush=True", "--init-timeout"];
     outcome.assert_says("progress", "no-init-ok", &parts);
 }
 

@@ -4,17 +4,24 @@ use checker::EventKind;
 use checker::run::{Anomaly, CheckResult};
 
 use super::super::style::{Style, Tone};
-use super::super::text::{counted, moment, paragraph};
+use super::super::text::{moment, paragraph};
 use super::grid::{Cell, Grid};
 use super::http::shown;
-use crate::document::{Evidence, QuotedMessage, QuotedOp, QuotedStep};
+use crate::document::{Evidence, QuotedMessage, QuotedOp};
+use crate::quote::shorten;
 
 /// Maximum number of anomalies shown per failed check; the rest is in `verdict.json`.
 const MAX_ANOMALIES: usize = 3;
 
-/// Rows shown at the beginning and at the end of a long anomaly; those between are left out.
-const FIRST_ROWS: usize = 7;
-const LAST_ROWS: usize = 5;
+/// The number of lines above which the table of a short report is condensed.
+const SHORT_TABLE_LINES: usize = 13;
+
+/// Maximum number of rows in the table of a short report, and of a full one.
+const MAX_SHORT_ROWS: usize = 10;
+const MAX_FULL_ROWS: usize = 40;
+
+/// Maximum length of a message in a condensed table, in characters.
+const CONDENSED_CHARS: usize = 88;
 
 /// The first anomalies of a check with their evidence; empty if it has none.
 pub(in super::super) fn evidence_of(
@@ -22,44 +29,49 @@ pub(in super::super) fn evidence_of(
     evidence: &Evidence,
     style: Style,
 ) -> String {
-    let shown: Vec<&Anomaly> = check.anomalies.iter().take(MAX_ANOMALIES).collect();
-    evidence_for(check, &shown, evidence, style)
-}
-
-/// The first anomaly of a check, which is the most significant one.
-pub(super) fn proof_of(check: &CheckResult, evidence: &Evidence, style: Style) -> String {
-    let shown: Vec<&Anomaly> = check.anomalies.iter().take(1).collect();
-    evidence_for(check, &shown, evidence, style)
-}
-
-fn evidence_for(
-    check: &CheckResult,
-    shown: &[&Anomaly],
-    evidence: &Evidence,
-    style: Style,
-) -> String {
-    let mut text = String::new();
-    for anomaly in shown {
-        let mut proof = String::new();
-        if !check.summary.starts_with(&anomaly.summary) {
-            proof += &paragraph(&anomaly.summary, 2, style.columns());
-        }
-        proof += &rows_of(anomaly, evidence, style);
-        // Without evidence, the summary of the check suffices.
-        if proof.is_empty() {
-            continue;
-        }
-        if !text.is_empty() {
-            text.push('\n');
-        }
-        text += &title_of(check, anomaly, style);
-        text += &proof;
-    }
-    let more = check.anomalies.len().saturating_sub(shown.len());
+    let section = |anomaly: &Anomaly| {
+        let table = table_of(rows_of(anomaly, evidence), MAX_FULL_ROWS, style);
+        section_of(check, anomaly, &table, style)
+    };
+    let sections = check.anomalies.iter().take(MAX_ANOMALIES).map(section);
+    let mut text = super::run::join(sections.collect());
+    let more = check.anomalies.len().saturating_sub(MAX_ANOMALIES);
     if more > 0 && !text.is_empty() {
         text += &format!("  {} in verdict.json\n", counted_more(more));
     }
     text
+}
+
+/// The first anomaly of a check, which is the most significant one. A long table first loses its
+/// redundant rows, then the middle of its long messages.
+pub(super) fn proof_of(check: &CheckResult, evidence: &Evidence, style: Style) -> String {
+    let Some(anomaly) = check.anomalies.first() else {
+        return String::new();
+    };
+    let mut rows = rows_of(anomaly, evidence);
+    let render = |rows: &[Row]| table_of(rows.to_vec(), MAX_SHORT_ROWS, style);
+    let is_long = |rows: &[Row]| render(rows).lines().count() > SHORT_TABLE_LINES;
+    if rows.len() > MAX_SHORT_ROWS || is_long(&rows) {
+        rows.retain(|row| !row.is_redundant);
+    }
+    if is_long(&rows) {
+        for row in &mut rows {
+            row.what = shorten(&row.what, CONDENSED_CHARS);
+        }
+    }
+    section_of(check, anomaly, &render(&rows), style)
+}
+
+/// An anomaly with its title and table; empty if it adds nothing to the summary of its check.
+fn section_of(check: &CheckResult, anomaly: &Anomaly, table: &str, style: Style) -> String {
+    let summary = match check.summary.starts_with(&anomaly.summary) {
+        true => String::new(),
+        false => paragraph(&anomaly.summary, 2, style.columns()),
+    };
+    if summary.is_empty() && table.is_empty() {
+        return String::new();
+    }
+    title_of(check, anomaly, style) + &summary + table
 }
 
 fn counted_more(n: usize) -> String {
@@ -76,12 +88,15 @@ fn title_of(check: &CheckResult, anomaly: &Anomaly, style: Style) -> String {
 }
 
 /// One event of an anomaly.
+#[derive(Clone)]
 struct Row {
     time: u64,
     op: String,
     route: String,
     what: String,
     tone: Tone,
+    /// Whether the other row of the operation implies this one: a bare request or acknowledgement.
+    is_redundant: bool,
 }
 
 /// The placeholder for omitted rows.
@@ -96,7 +111,7 @@ impl Row {
     }
 }
 
-fn rows_of(anomaly: &Anomaly, evidence: &Evidence, style: Style) -> String {
+fn rows_of(anomaly: &Anomaly, evidence: &Evidence) -> Vec<Row> {
     let ops: Vec<&QuotedOp> = anomaly
         .ops
         .iter()
@@ -112,47 +127,38 @@ fn rows_of(anomaly: &Anomaly, evidence: &Evidence, style: Style) -> String {
     rows.extend(
         others
             .filter_map(|id| evidence.message(*id))
-            .flat_map(message_rows),
+            .filter_map(message_row),
     );
-    if rows.is_empty() {
-        return String::new();
-    }
     rows.sort_by_key(|row| row.time);
-    let more = omit_middle(&mut rows);
+    rows
+}
+
+fn table_of(mut rows: Vec<Row>, max_rows: usize, style: Style) -> String {
+    omit_middle(&mut rows, max_rows);
     let mut grid = Grid::new(&["line", "time", "from → to", "message"]).right(1);
     for row in rows {
         let time = row.shown_time();
         let what = Cell::new(row.tone, row.what);
         grid.push(vec![row.op.into(), time.into(), row.route.into(), what]);
     }
-    let mut text = grid.render(style, 2);
-    if more > 0 {
-        text += &format!(
-            "  {} left out here; see the record\n",
-            counted(more as u64, "line")
-        );
-    }
-    text
+    grid.render(style, 2)
 }
 
-/// Replaces the middle of a long list by a placeholder; returns the number of rows omitted.
-fn omit_middle(rows: &mut Vec<Row>) -> usize {
-    let more = rows.len().saturating_sub(FIRST_ROWS + LAST_ROWS);
-    if more > 0 {
-        let last = rows.split_off(rows.len() - LAST_ROWS);
-        rows.truncate(FIRST_ROWS);
-        let time = last[0].time;
-        let text = GAP.to_owned();
-        rows.push(Row {
-            time,
-            op: text.clone(),
-            route: text.clone(),
-            what: text,
-            tone: Tone::Faint,
-        });
-        rows.extend(last);
+/// Replaces the middle of a long list with a placeholder, leaving `max_rows` rows.
+fn omit_middle(rows: &mut Vec<Row>, max_rows: usize) {
+    if rows.len() <= max_rows {
+        return;
     }
-    more
+    let (first, omitted) = (max_rows / 2, rows.len() - max_rows + 1);
+    let gap = Row {
+        time: 0,
+        op: GAP.to_owned(),
+        route: GAP.to_owned(),
+        what: format!("{omitted} more messages in report.html"),
+        tone: Tone::Faint,
+        is_redundant: false,
+    };
+    rows.splice(first..first + omitted, [gap]);
 }
 
 /// The invocation and the completion of an operation, with their messages where known.
@@ -161,23 +167,26 @@ fn op_rows(op: &QuotedOp, evidence: &Evidence) -> Vec<Row> {
     let quoted = |id: Option<u64>| id.and_then(|id| evidence.message(id));
     let request = quoted(op.message);
     let client = request.map_or("client", |message| message.src.as_str());
+    let ok = op.end.as_ref().filter(|end| end.kind == EventKind::Ok);
+    let has_argument = op.value != "null";
+    let label = match op.is_final {
+        true => format!("{} final", op.index + 1),
+        false => format!("{}", op.index + 1),
+    };
     let mut rows = vec![Row {
         time: op.time,
-        op: if op.is_final {
-            format!("{} final", op.index + 1)
-        } else {
-            format!("{}", op.index + 1)
-        },
+        op: label.clone(),
         route: format!("{client} → {node}"),
         what: request.map_or_else(|| invocation_text(op), |message| shown(&message.body)),
         tone: Tone::Plain,
+        is_redundant: ok.is_some() && !has_argument && op.key.is_none(),
     }];
     let Some(end) = &op.end else { return rows };
     let reply = quoted(end.message);
     let value = || format!("{}: {}", word(end.kind), end.value);
     rows.push(Row {
         time: end.time,
-        op: format!("{}", op.index + 1),
+        op: label,
         route: reply.map_or_else(String::new, |_| format!("{node} → {client}")),
         what: match (reply, &end.error) {
             (Some(message), _) => shown(&message.body),
@@ -189,6 +198,7 @@ fn op_rows(op: &QuotedOp, evidence: &Evidence) -> Vec<Row> {
         } else {
             Tone::Unsure
         },
+        is_redundant: ok.is_some() && has_argument && end.value == op.value,
     });
     rows
 }
@@ -216,27 +226,24 @@ fn word(kind: EventKind) -> &'static str {
     }
 }
 
-/// A message that belongs to no operation shown: its sending, and its loss if it was dropped.
-fn message_rows(message: &QuotedMessage) -> Vec<Row> {
-    let row = |step: &QuotedStep| {
-        let why = step
-            .why
-            .as_ref()
-            .map(|why| format!(": {why}"))
-            .unwrap_or_default();
-        let lost = step.event == "drop";
-        Row {
-            time: step.time,
-            op: String::new(),
-            route: format!("{} → {}", message.src, message.dest),
-            what: if lost {
-                format!("lost{why}")
-            } else {
-                shown(&message.body)
-            },
-            tone: if lost { Tone::Unsure } else { Tone::Plain },
+/// A message that belongs to no operation shown, marked if it was dropped or duplicated.
+fn message_row(message: &QuotedMessage) -> Option<Row> {
+    let steps = |event: &'static str| message.steps.iter().filter(move |step| step.event == event);
+    let body = shown(&message.body);
+    let (what, tone) = match (steps("deliver").count(), steps("drop").next()) {
+        (0, Some(drop)) => {
+            let why = drop.why.as_deref().unwrap_or("lost");
+            (format!("{body} DROPPED: {why}"), Tone::Unsure)
         }
+        (2.., _) => (format!("{body} DUPLICATED"), Tone::Unsure),
+        _ => (body, Tone::Plain),
     };
-    let shown = |step: &&QuotedStep| step.event != "deliver";
-    message.steps.iter().filter(shown).map(row).collect()
+    Some(Row {
+        time: message.steps.first()?.time,
+        op: String::new(),
+        route: format!("{} → {}", message.src, message.dest),
+        what,
+        tone,
+        is_redundant: false,
+    })
 }

@@ -6,7 +6,7 @@ use super::super::style::{Style, Tone};
 use super::super::text::{counted, indented, paragraph, width_of, wrap};
 use super::grid::{Cell, Grid};
 use super::nodes::last_lines;
-use super::run::{cause_of, failure_report, footer_of, join};
+use super::run::{cause_of, failure_report, footer_of, join, sandbox_of, sandbox_warning};
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::visible;
 
@@ -24,7 +24,8 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         return no_start_of(grade, start, style);
     }
     let causes = causes_of(grade);
-    let mut parts = vec![head_of(grade, style)];
+    let sandbox = sandbox_warning(&grade.confinement, grade.verdict, style);
+    let mut parts = vec![head_of(grade, style) + &sandbox];
     for (n, cause) in causes.iter().enumerate() {
         parts.push(cause_report(n, cause, style));
     }
@@ -43,7 +44,7 @@ pub fn full_grade_report(grade: &GradeDocument, style: Style) -> String {
     if let Some(start) = &grade.start {
         return no_start_of(grade, start, style);
     }
-    let mut parts = vec![head_of(grade, style)];
+    let mut parts = vec![head_of(grade, style) + &sandbox_of(&grade.confinement, style)];
     let failed = grade
         .items
         .iter()
@@ -171,7 +172,7 @@ fn head_of(grade: &GradeDocument, style: Style) -> String {
     if !grade.bin.is_empty() {
         text += &format!(": {}", grade.bin.join(" "));
     }
-    text + "\n" + &super::run::sandbox_of(&grade.confinement, style)
+    text + "\n"
 }
 
 /// One row per item. If causes are listed above the table, each row is a single line with the

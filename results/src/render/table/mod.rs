@@ -21,7 +21,7 @@ pub(super) use grade::{causes_of, item_details};
 pub use grade::{full_grade_report, grade_report};
 pub use list::list;
 pub(super) use run::failure_report;
-pub use run::run_report;
+pub use run::{full_run_report, run_report};
 pub use suite_check::suite_check_report;
 
 #[cfg(test)]

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::super::style::{Style, Tone};
-use super::super::text::{indented, paragraph, wrap};
-use crate::document::{NodeReport, VerdictDocument};
+use super::super::text::{indented, moment, paragraph, wrap};
+use crate::document::{NodeReport, StderrExcerpt, VerdictDocument};
+use crate::quote::is_message_log;
 
 /// Maximum number of groups of nodes with the same stderr that are shown.
 const MAX_GROUPS: usize = 2;
@@ -15,9 +16,40 @@ const MAX_LINES: usize = 10;
 /// Maximum number of rows for a line of a log.
 const LOG_ROWS: usize = 2;
 
+/// The stderr that bears on the first anomaly: that of a crash, or the lines from the moment of the
+/// anomaly. If the anomaly has no such moment, the last lines of a node that it names.
+pub(super) fn relevant_stderr(run: &VerdictDocument, style: Style) -> String {
+    let groups = groups_of(run);
+    let first = VerdictDocument::at_fault(&run.checks).and_then(|check| check.anomalies.first());
+    let has_moment = first.is_some_and(|first| first.ops.len() + first.messages.len() > 0);
+    let has_log = |node: &NodeReport| !node.stderr_tail.iter().all(|line| is_message_log(line));
+    let crashed = groups.iter().find(|group| group[0].exit.is_some());
+    let named = groups.iter().find(|group| !has_moment && has_log(group[0]));
+    match (crashed.or(named), &run.evidence.stderr) {
+        (Some(group), _) => {
+            let mut tail = group[0].stderr_tail.clone();
+            tail.retain(|line| !is_message_log(line));
+            group_report(group, &tail, run, style)
+        }
+        (None, Some(StderrExcerpt { node, time, lines })) => {
+            let head = format!("stderr of {node} at {}\n", moment(*time));
+            head + &log_lines(lines, true, style)
+        }
+        (None, None) => String::new(),
+    }
+}
+
 /// The last stderr lines of nodes that ended by themselves, except normally, or are named in an
-/// anomaly; those of the first anomaly come first. Nodes with the same lines form a group.
+/// anomaly.
 pub(super) fn stderr_of(run: &VerdictDocument, style: Style) -> String {
+    let groups = groups_of(run);
+    let shown = groups.iter().take(MAX_GROUPS);
+    let shown = shown.map(|group| group_report(group, &group[0].stderr_tail, run, style));
+    shown.collect::<Vec<_>>().join("\n")
+}
+
+/// Groups the nodes concerned by their stderr. The nodes of the first anomaly come first.
+fn groups_of(run: &VerdictDocument) -> Vec<Vec<&NodeReport>> {
     let mut groups: Vec<Vec<&NodeReport>> = Vec::new();
     for node in concerned(run) {
         let same = |group: &&mut Vec<&NodeReport>| {
@@ -31,12 +63,7 @@ pub(super) fn stderr_of(run: &VerdictDocument, style: Style) -> String {
     let first = VerdictDocument::at_fault(&run.checks).and_then(|check| check.anomalies.first());
     let is_named = |node: &&NodeReport| first.is_some_and(|first| first.nodes.contains(&node.id));
     groups.sort_by_key(|group| !group.iter().any(is_named));
-    let shown: Vec<String> = groups
-        .iter()
-        .take(MAX_GROUPS)
-        .map(|group| group_report(group, run, style))
-        .collect();
-    shown.join("\n")
+    groups
 }
 
 fn concerned(run: &VerdictDocument) -> impl Iterator<Item = &NodeReport> {
@@ -54,7 +81,12 @@ fn concerned(run: &VerdictDocument) -> impl Iterator<Item = &NodeReport> {
     })
 }
 
-fn group_report(group: &[&NodeReport], run: &VerdictDocument, style: Style) -> String {
+fn group_report(
+    group: &[&NodeReport],
+    tail: &[String],
+    run: &VerdictDocument,
+    style: Style,
+) -> String {
     let first = group[0];
     let ids: Vec<&str> = group.iter().map(|node| node.id.as_str()).collect();
     let ids = ids.join(", ");
@@ -69,11 +101,16 @@ fn group_report(group: &[&NodeReport], run: &VerdictDocument, style: Style) -> S
         None => format!("{ids}: {wrote}"),
     };
     let path = format!("{}/{}", run.run_dir, first.stderr);
-    let mut text = paragraph(&format!("{head} ({path})"), 0, style.columns());
-    for line in last_lines(&first.stderr_tail, MAX_LINES) {
+    let head = paragraph(&format!("{head} ({path})"), 0, style.columns());
+    head + &log_lines(tail, first.exit.is_none(), style)
+}
+
+fn log_lines(lines: &[String], is_running: bool, style: Style) -> String {
+    let mut text = String::new();
+    for line in last_lines(lines, MAX_LINES) {
         let mut wrapped = wrap(&line, style.columns() - 2);
         // A node that still runs has a log and no error, and many libraries log every message.
-        if first.exit.is_none() && wrapped.len() > LOG_ROWS {
+        if is_running && wrapped.len() > LOG_ROWS {
             wrapped = wrap(&line, style.columns() - 6);
             wrapped.truncate(LOG_ROWS);
             wrapped[LOG_ROWS - 1].push_str(" ...");

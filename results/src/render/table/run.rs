@@ -1,27 +1,65 @@
 //! The report of one run.
 
+use checker::Verdict;
 use checker::run::CheckResult;
 
 use super::super::style::{Style, Tone};
 use super::super::text::paragraph;
 use super::anomaly::{evidence_of, proof_of};
 use super::grid::{Cell, Grid};
-use super::nodes::stderr_of;
-use super::stats::stats_of;
-use crate::document::{Confinement, Level, VerdictDocument};
+use super::nodes::{relevant_stderr, stderr_of};
+use super::stats::{stats_line, stats_of};
+use crate::document::{Confinement, Level, SandboxLevel, VerdictDocument};
 
-/// The report of one run: the verdict, evidence if it failed, all checks, statistics, and the
-/// command for a replay.
+/// The report of one run. A failure shows its cause, the other failed checks, and the command for
+/// a replay. A pass lists the checks and the statistics.
 #[must_use]
 pub fn run_report(run: &VerdictDocument, style: Style) -> String {
-    let explained = VerdictDocument::at_fault(&run.checks);
+    let Some(explained) = VerdictDocument::at_fault(&run.checks) else {
+        let sandbox = sandbox_warning(&run.confinement, run.verdict, style);
+        return join(vec![
+            headline_of(run, style),
+            checks_table(run.checks.iter(), None, style),
+            stats_of(&run.stats, style) + &time_of(run, style) + &sandbox,
+            footer_of(run, style),
+        ]);
+    };
+    // The checks of a cluster earn points, so the passing ones matter too.
+    let (checks, mut stats) = if run.stats.links.is_some() {
+        (run.checks.iter().collect(), stats_of(&run.stats, style))
+    } else {
+        let mut others = run.failed_checks();
+        others.retain(|check| check.name != explained.name);
+        (others, stats_line(&run.stats, style))
+    };
+    if run.level != Level::Exact {
+        stats += &time_of(run, style);
+    }
     join(vec![
         headline_of(run, style),
         cause_of(run, style),
-        checks_table(run.checks.iter(), explained, style),
-        stats_of(&run.stats, style) + &time_of(run, style),
-        footer_of(run, style),
+        checks_table(checks.into_iter(), Some(explained), style),
+        stats + &footer_of(run, style),
     ])
+}
+
+/// The report of one run with all checks and statistics, more evidence, and the end of stderr.
+#[must_use]
+pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
+    let mut parts = vec![headline_of(run, style)];
+    let failed = run.failed_checks().into_iter();
+    parts.extend(failed.map(|check| evidence_of(check, &run.evidence, style)));
+    parts.extend([
+        stderr_of(run, style),
+        checks_table(
+            run.checks.iter(),
+            VerdictDocument::at_fault(&run.checks),
+            style,
+        ),
+        stats_of(&run.stats, style) + &time_of(run, style) + &sandbox_of(&run.confinement, style),
+        footer_of(run, style),
+    ]);
+    join(parts)
 }
 
 /// The evidence for the summary of a run that is not valid: messages and stderr.
@@ -29,7 +67,7 @@ pub(super) fn cause_of(run: &VerdictDocument, style: Style) -> String {
     match VerdictDocument::at_fault(&run.checks) {
         Some(check) => join(vec![
             proof_of(check, &run.evidence, style),
-            stderr_of(run, style),
+            relevant_stderr(run, style),
         ]),
         None => String::new(),
     }
@@ -103,7 +141,15 @@ fn time_of(run: &VerdictDocument, style: Style) -> String {
         (_, None) if run.level_why.is_empty() => "real time".to_owned(),
         (_, None) => format!("real time: {}", run.level_why.join("; ")),
     };
-    paragraph(&text, 0, style.columns()) + &sandbox_of(&run.confinement, style)
+    paragraph(&text, 0, style.columns())
+}
+
+/// The sandbox, if it qualifies the verdict: without a full sandbox a program can cheat to pass.
+pub(super) fn sandbox_warning(confinement: &Confinement, verdict: Verdict, style: Style) -> String {
+    match verdict == Verdict::Valid && confinement.sandbox != SandboxLevel::Full {
+        true => sandbox_of(confinement, style),
+        false => String::new(),
+    }
 }
 
 /// The sandbox; nothing for the documents of earlier versions.

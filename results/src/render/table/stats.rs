@@ -19,7 +19,16 @@ pub(super) fn stats_of(stats: &Stats, style: Style) -> String {
     paragraph(&lines.join("\n"), 0, style.columns())
 }
 
-fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
+/// The operation counts and the dropped messages of a run, in one line.
+pub(super) fn stats_line(stats: &Stats, style: Style) -> String {
+    let mut line = operation_counts(stats, stats.virtual_s.unwrap_or(stats.wall_s));
+    if stats.messages.dropped > 0 {
+        line += &format!(", {} dropped", counted(stats.messages.dropped, "message"));
+    }
+    paragraph(&line, 0, style.columns())
+}
+
+fn operation_counts(stats: &Stats, lasted_s: f64) -> String {
     let ops = &stats.ops;
     let mut ends = vec![format!("{} ok", ops.ok)];
     let other = [(ops.fail, "failed"), (ops.info, "indeterminate")];
@@ -29,11 +38,15 @@ fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
             .filter(|(n, _)| *n > 0)
             .map(|(n, word)| format!("{n} {word}")),
     );
-    let mut lines = vec![format!(
+    format!(
         "{} ({}) in {lasted_s:.1} s",
         counted(ops.invoked, "operation"),
         ends.join(", "),
-    )];
+    )
+}
+
+fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
+    let mut lines = vec![operation_counts(stats, lasted_s)];
     if stats.during_faults > 0 {
         let met = counted(stats.during_faults, "operation");
         lines.push(format!("{met} while a fault was active"));
@@ -47,7 +60,7 @@ fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
             n => format!(", {n} lost"),
         }
     ));
-    lines.extend((ops.ok > 0).then(|| latency_line(&stats.latency_ms)));
+    lines.extend((stats.ops.ok > 0).then(|| latency_line(&stats.latency_ms)));
     lines
 }
 

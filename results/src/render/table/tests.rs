@@ -25,6 +25,11 @@ fn a_run_that_failed_in_colour() {
 }
 
 #[test]
+fn a_run_that_failed_in_full() {
+    insta::assert_snapshot!(full_run_report(&sample::invalid(), PLAIN));
+}
+
+#[test]
 fn a_run_that_passed() {
     insta::assert_snapshot!(run_report(&sample::valid(), PLAIN));
 }

@@ -52,7 +52,6 @@ struct Counter<'a> {
     acknowledged: Span,
     /// By replica.
     nodes: Vec<Node>,
-    adds: Vec<Add>,
     indeterminate: Vec<Add>,
     /// By reads of all nodes but the final ones, which are compared with each other.
     proved: Proved,
@@ -88,12 +87,11 @@ impl Span {
     }
 }
 
-/// An add that took effect or may have.
+/// An add that may have taken effect.
 #[derive(Debug, Clone)]
 struct Add {
     op: u32,
     delta: i128,
-    node: u32,
 }
 
 /// A node's copy of the counter.
@@ -129,7 +127,6 @@ impl<'a> Counter<'a> {
             acknowledged: Span::default(),
             nodes: replicas.names.iter().map(|_| Node::default()).collect(),
             replicas,
-            adds: Vec::new(),
             indeterminate: Vec::new(),
             proved: Proved::default(),
             pending_reads: FxHashMap::default(),
@@ -172,9 +169,7 @@ impl<'a> Counter<'a> {
         };
         self.attempted.add(delta);
         if op.is_indeterminate() {
-            let node = self.node(number);
-            let op = number;
-            self.indeterminate.push(Add { op, delta, node });
+            self.indeterminate.push(Add { op: number, delta });
         }
     }
 
@@ -192,7 +187,6 @@ impl<'a> Counter<'a> {
         replica.proved.add(recorded.call, delta);
         self.proved.add(recorded.call, delta);
         self.acknowledged.add(delta);
-        self.adds.push(Add { op, delta, node });
     }
 
     fn read_invoked(&mut self, op: u32) {
@@ -274,8 +268,7 @@ impl<'a> Counter<'a> {
         if value < before {
             let text = format!(
                 "{node} went back from {before} ({earlier}) to {value} ({this}). A counter that is \
-                 only added to never shrinks; if {node} was killed in between, it had not stored \
-                 what it showed."
+                 only added to never shrinks."
             );
             let ops = [shown.op, op];
             self.regressions

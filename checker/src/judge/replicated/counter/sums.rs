@@ -30,6 +30,7 @@ impl Default for Sums {
 
 impl Sums {
     /// The sums of all subsets, the empty one included.
+    #[cfg(test)]
     pub(super) fn of(numbers: impl IntoIterator<Item = i128>) -> Self {
         let mut sums = Self::default();
         sums.extend(numbers);

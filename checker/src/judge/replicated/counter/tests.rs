@@ -221,74 +221,13 @@ fn too_many_sums_are_unknown_but_have_bounds() {
     assert_eq!(ending(unknown(), &[12, 13]).verdict, Verdict::Invalid);
 }
 
-/// What is said first of two nodes that end with this, after these adds.
-fn explained(adds: &[(&str, i64)], value: i64) -> String {
-    let mut history = TestHistory::new();
-    for (node, delta) in adds {
-        history.ok(node, "add", *delta, *delta);
-    }
-    let result = ending(history, &[value, value]);
-    let summary = &result.anomalies[0].summary;
-    let (_, told) = summary.split_once(": ").expect("what is wrong and why");
-    told.to_owned()
-}
-
 #[test]
-fn what_is_missing_is_guessed() {
-    let adds = [
-        ("n1", 3),
-        ("n2", 9),
-        ("n3", 9),
-        ("n1", 10),
-        ("n4", 50),
-        ("n2", 0),
-    ];
-    let told = |difference: i64| explained(&adds, 81 + difference);
-    assert_eq!(
-        told(-13),
-        "13 are missing. That is exactly what n1 acknowledged; lost: line 1 (+3 at n1) and \
-         line 7 (+10 at n1)."
-    );
-    assert_eq!(
-        told(-22),
-        "22 are missing. That is exactly what n1 and n2 acknowledged; lost: line 1 (+3 at \
-         n1), line 3 (+9 at n2) and line 7 (+10 at n1)."
-    );
-    assert_eq!(
-        told(-19),
-        "19 are missing. It could be, for example, line 3 (+9 at n2) and line 7 (+10 at \
-         n1)."
-    );
-    assert_eq!(told(-1), "1 is missing.");
-}
-
-#[test]
-fn what_is_too_much_is_guessed() {
-    let adds = [
-        ("n1", 3),
-        ("n2", 9),
-        ("n3", 9),
-        ("n1", 10),
-        ("n4", 50),
-        ("n2", 0),
-    ];
-    let told = |difference: i64| explained(&adds, 81 + difference);
-    assert_eq!(
-        told(9),
-        "9 too many. It is as if line 3 (+9 at n2) were counted twice."
-    );
-    assert_eq!(
-        told(31),
-        "31 too many. It is as if everything that n1, n2 and n3 acknowledged were counted twice."
-    );
-    assert_eq!(told(5), "5 too many. Something was counted more than once.");
-}
-
-#[test]
-fn long_lists_are_cut_short() {
-    for (count, rest) in [(6, " and line 11 (+1 at n2)."), (7, " and 1 more.")] {
-        let told = explained(&vec![("n2", 1); count], 0);
-        assert!(told.ends_with(rest), "{told}");
+fn no_add_is_named_because_it_has_the_size_of_the_difference() {
+    for value in [3, 21] {
+        let mut history = TestHistory::new();
+        history.ok("n1", "add", 3, 3);
+        history.ok("n2", "add", 9, 9);
+        assert_eq!(ending(history, &[value]).anomalies[0].ops, [4]);
     }
 }
 
@@ -304,7 +243,7 @@ fn how_much_may_have_happened_is_told() {
     assert_eq!(
         told(&[6], 19),
         "n0 ends with 19, but the acknowledged adds make 12 (and up to 6 more whose fate is \
-         unknown): 1 too many. Something was counted more than once."
+         unknown): 1 too many."
     );
     assert_eq!(
         told(&[6, -2], 9),

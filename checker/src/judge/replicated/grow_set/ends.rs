@@ -55,16 +55,14 @@ impl GrowSet<'_> {
         lack: &[&FinalRead],
     ) -> Violation {
         let node = self.name(add);
-        let guess = match have {
+        let holders = match have {
             [] => " No node has it any more.".to_owned(),
-            [only] if self.name(only.op) == node => {
-                format!(" Only {node} has it: nobody was told.")
-            }
+            [only] if self.name(only.op) == node => format!(" Only {node} has it."),
             _ => String::new(),
         };
         let names = lack.iter().map(|read| self.name(read.op).to_owned());
         let text = format!(
-            "{} was acknowledged by {node} ({}) and is missing in the end on {}.{guess}",
+            "{} was acknowledged by {node} ({}) and is missing in the end on {}.{holders}",
             self.show(element.value),
             self.cite(add),
             listed(&names.collect::<Vec<String>>()),
@@ -78,7 +76,10 @@ impl GrowSet<'_> {
         let mut findings = Findings::new();
         let refused = |element: &&Element| element.attempts == 0 && !element.is_acknowledged;
         for element in self.elements.iter().filter(refused) {
-            if let (Some(add), Some(read)) = (element.add, element.present) {
+            // An add that began after the read had ended is not the source of the element.
+            if let (Some(add), Some(read)) = (element.add, element.present)
+                && self.history.ops[add as usize].call < self.history.ops[read as usize].ret
+            {
                 findings.add(|| {
                     let text = format!(
                         "{} was refused by {} ({}), and still a read shows it ({}).",

@@ -255,10 +255,7 @@ impl<'a> GrowSet<'a> {
 
     fn duplicate(&self, read: u32, value: Val) -> Violation {
         let (node, value, cited) = (self.name(read), self.show(value), self.cite(read));
-        let text = format!(
-            "{node} lists {value} twice in one answer ({cited}). It was probably appended again \
-             when it arrived a second time."
-        );
+        let text = format!("{node} lists {value} twice in one answer ({cited}).");
         violation("duplicate-element", text, [read])
     }
 
@@ -267,7 +264,7 @@ impl<'a> GrowSet<'a> {
         let (before, cited) = (self.cite(first), self.cite(read));
         let text = format!(
             "{value} was there and vanished: {node} showed it ({before}) and later did not \
-             ({cited}). If {node} was killed in between, it had not stored it."
+             ({cited})."
         );
         violation("lost-element", text, [first, read])
     }

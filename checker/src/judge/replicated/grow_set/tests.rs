@@ -50,8 +50,7 @@ fn an_element_that_one_node_lacks_is_lost_there() {
     assert_eq!(kinds(&result), ["lost-element", "diverged"]);
     assert_eq!(
         result.anomalies[0].summary,
-        "2 was acknowledged by n1 (line 3) and is missing in the end on n0. Only n1 has it: \
-         nobody was told."
+        "2 was acknowledged by n1 (line 3) and is missing in the end on n0. Only n1 has it."
     );
     assert_eq!(result.anomalies[0].ops, [2, 4]);
     assert_eq!(

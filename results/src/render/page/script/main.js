@@ -39,7 +39,7 @@ const actions = {
     const finding = run.findings[at];
     const [own, related] = [finding.messages, finding.related].map((ids) => positions(run.id, ids));
     const [shown, ops] = [stepsOfFinding(run, finding), positions(run.line, finding.lines)];
-    const step = run.sent[related.find((message) => isLost(run, message)) ?? own.at(-1)] ?? shown.indexOf(1);
+    const step = run.sent[[...own, ...related].find((message) => isLost(run, message)) ?? own.at(-1)] ?? shown.indexOf(1);
     // A violation of the whole run has no messages of its own: its middle is an example.
     const middle = shown.length >> 1;
     if (step < 0) unfold(run, shown, middle - UNFOLDED, middle + UNFOLDED);

@@ -1,0 +1,202 @@
+//! Explanations are true, and reports are short.
+
+mod cluster;
+mod truth;
+
+use serde_json::Value;
+
+use super::PROGRAMS;
+use super::desk::Desk;
+
+const ECHO: &str = "test -w echo --node-count 1 --time-limit 2 --seed 1";
+
+/// Upper limit for the median length of a failure report, in lines.
+const MAX_MEDIAN_LINES: usize = 25;
+
+/// Runs `test`, asserts that `check` finds the same, and returns the verdict document.
+fn run(desk: &Desk, args: &str) -> Value {
+    let run = desk.json(&format!("test {args}"));
+    assert_eq!(desk.json("check runs/latest")["checks"], run["checks"]);
+    run
+}
+
+/// Returns the quoted operations or messages (`key`) of the first anomaly.
+fn quoted<'a>(run: &'a Value, key: &str, id: &str) -> Vec<&'a Value> {
+    let mut checks = run["checks"].as_array().expect("checks").iter();
+    let failed = checks
+        .find(|check| check["verdict"] == "invalid")
+        .expect("a failure");
+    let named = failed["anomalies"][0][key].as_array().expect("a list");
+    let all = run["evidence"][key].as_array().expect("evidence").iter();
+    all.filter(|item| named.contains(&item[id])).collect()
+}
+
+fn dropped(run: &Value) -> Vec<&Value> {
+    let mut messages = quoted(run, "messages", "id");
+    messages.retain(|message| message["steps"][1]["event"] == "drop");
+    messages
+}
+
+fn adds(run: &Value) -> Vec<&Value> {
+    let mut ops = quoted(run, "ops", "index");
+    ops.retain(|op| op["f"] == "add");
+    ops
+}
+
+#[test]
+fn lost_adds_are_those_whose_messages_were_dropped() {
+    let Some(desk) = Desk::new() else { return };
+    let args = "-w g-counter --time-limit 5 --node-count 3 --nemesis partition --seed 1";
+    let run = run(&desk, &format!("{args} --bin {PROGRAMS}/once.py"));
+    let (adds, dropped) = (adds(&run), dropped(&run));
+    assert!(!adds.is_empty() && adds.len() == dropped.len(), "{run:#}");
+    for (add, message) in adds.iter().zip(dropped) {
+        assert_eq!(message["src"], add["node"]);
+        let times = [
+            &add["time"],
+            &message["steps"][0]["time"],
+            &add["end"]["time"],
+        ];
+        assert!(times.map(Value::as_u64).is_sorted(), "{add} {message}");
+    }
+    let expected = "were dropped during ... resent. ... DROPPED";
+    desk.assert_prints("splitbrain check runs/latest", expected);
+}
+
+#[test]
+fn a_value_that_was_sent_once_is_explained_by_the_partition() {
+    let Some(desk) = Desk::new() else { return };
+    let args = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
+    let run = run(
+        &desk,
+        &format!("{args} --seed 0x11a6fde3 --bin {PROGRAMS}/send_once.py"),
+    );
+    let ops = quoted(&run, "ops", "index");
+    let (add, dropped) = (ops[0], dropped(&run));
+    assert_eq!(
+        dropped.len(),
+        ops.len() - 1,
+        "one for each node that lacks it"
+    );
+    for message in dropped {
+        let body: Value =
+            serde_json::from_str(message["body"].as_str().expect("text")).expect("JSON");
+        assert_eq!(body["message"].to_string(), add["value"]);
+    }
+    let report = desk.text("splitbrain check runs/latest");
+    assert!(
+        report.contains("partition") && !report.contains("stderr"),
+        "{report}"
+    );
+    assert!(report.lines().count() <= 30, "{report}");
+}
+
+#[test]
+fn stale_reads_explain_a_gap_without_an_add() {
+    let Some(desk) = Desk::new() else { return };
+    let args = "-w g-counter --node-count 3 --time-limit 5 --rate 20 --seed 2";
+    let run = run(&desk, &format!("{args} --bin {PROGRAMS}/stale_counter.py"));
+    assert!(adds(&run).is_empty());
+    let expected = "received stale data from seq-kv: ... That is the whole difference";
+    desk.assert_prints("splitbrain check runs/latest", expected);
+}
+
+#[test]
+fn a_failed_write_is_not_blamed_for_an_earlier_read() {
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
+    let check = format!("check {PROGRAMS}/blames-a-later-write.edn --model register");
+    let violation = &desk.json(&check)["violations"][0];
+    assert_eq!(violation["type"], "thin-air-read");
+    assert_eq!(violation["ops"].as_array().map(Vec::len), Some(1));
+    desk.assert_prints(&format!("splitbrain {check}"), "`--initial 0`.");
+    assert_eq!(
+        desk.json(&format!("{check} --initial 0"))["verdict"],
+        "valid"
+    );
+}
+
+#[test]
+fn a_missing_newline_is_named() {
+    let Some(desk) = Desk::new() else { return };
+    let expected = "n0 wrote a message without a newline:";
+    for flags in ["", "--time real --init-timeout 1500"] {
+        let command = format!("splitbrain {ECHO} {flags} --bin {PROGRAMS}/no-newline.py");
+        desk.assert_prints(&command, &format!("invalid: {expected}"));
+    }
+}
+
+#[test]
+fn colour_codes_are_removed_from_stderr() {
+    let Some(desk) = Desk::in_any_time() else {
+        return;
+    };
+    let report = desk.text(&format!(
+        "splitbrain {ECHO} --bin {PROGRAMS}/coloured_error.py"
+    ));
+    assert!(
+        report.contains("error: helper.ts") && !report.contains("[0m"),
+        "{report}"
+    );
+}
+
+#[test]
+fn stderr_is_shown_from_the_moment_of_the_mistake() {
+    const NODE: &str = r#"#!/usr/bin/env python3
+import json, sys
+for number, line in enumerate(sys.stdin):
+    message = json.loads(line)
+    body = message["body"]
+    print("Received", line.strip(), f"\nrequest {number}", file=sys.stderr, flush=True)
+    body.update(type=body["type"] + "_ok", in_reply_to=body["msg_id"])
+    if number == 3:
+        body["echo"] = "wrong"
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+    let Some(desk) = Desk::new() else { return };
+    desk.write("node.py", NODE);
+    let run = desk.json(&format!("{ECHO} --bin ./node.py"));
+    assert_eq!(
+        run["evidence"]["stderr"]["lines"],
+        serde_json::json!(["request 3"])
+    );
+}
+
+/// Tries every eighth bug of the zoo, or all of them if `EXPLANATION_RUNS` is set.
+#[test]
+#[expect(
+    clippy::print_stdout,
+    reason = "the figures are shown with --nocapture"
+)]
+fn the_median_failure_report_is_short() {
+    let Some(desk) = Desk::new() else { return };
+    let step = std::env::var_os("EXPLANATION_RUNS").map_or(8, |_| 1);
+    let workloads = nodes::NODES
+        .iter()
+        .filter_map(|node| workloads::workload_by_name(node.name).ok());
+    let mut lengths = Vec::new();
+    for bug in workloads.flat_map(|workload| &workload.bugs).step_by(step) {
+        let (node, name, count) = (bug.node, bug.name, bug.node_count);
+        let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.word()).collect();
+        let faults = match faults.is_empty() {
+            true => String::new(),
+            false => format!("--nemesis {}", faults.join(",")),
+        };
+        let report = desk.text(&format!(
+            "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
+             --nemesis-interval 1 {faults} --bin splitbrain -- node {node} --bug {name}"
+        ));
+        lengths.extend(
+            report
+                .starts_with("invalid")
+                .then(|| report.lines().count()),
+        );
+    }
+    lengths.sort_unstable();
+    println!("lines of the failure reports: {lengths:?}");
+    assert!(
+        lengths.len() >= 8 && lengths[lengths.len() / 2] <= MAX_MEDIAN_LINES,
+        "{lengths:?}"
+    );
+}

@@ -1,0 +1,104 @@
+//! Finds the elements of a set in the bodies of messages.
+//!
+//! A number in a body may also be a sequence number or a timestamp. It counts as an element only in
+//! a field that holds nothing but elements during the whole run.
+
+use std::hash::BuildHasher;
+
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use serde_json::Value;
+
+use super::timeline::Timeline;
+
+/// Minimum length of an element that is unlikely to be a constant, such as `"hops": 0`.
+const MIN_DISTINCTIVE_LEN: usize = 3;
+
+/// By update: the messages that contain its element, in order.
+pub(super) type Contents = FxHashMap<usize, Vec<usize>>;
+
+/// The values at one path in the messages of one type.
+#[derive(Default)]
+struct Field {
+    has_other_values: bool,
+    has_distinctive_element: bool,
+    /// Pairs of a wanted update and a message that contains it.
+    mentions: Vec<(usize, usize)>,
+}
+
+struct Search<'a> {
+    /// By element, without quotes: its update.
+    elements: FxHashMap<&'a str, usize>,
+    wanted: FxHashSet<usize>,
+    /// By the hash of a path.
+    fields: FxHashMap<u64, Field>,
+}
+
+/// Returns the messages that contain the wanted updates, in time linear in the size of all bodies.
+pub(super) fn find(timeline: &Timeline<'_>, wanted: impl Iterator<Item = usize>) -> Contents {
+    let elements = timeline
+        .updates
+        .iter()
+        .map(|update| update.element.trim_matches('"'));
+    let mut search = Search {
+        elements: elements.zip(0..).collect(),
+        wanted: wanted.filter(|_| !timeline.log.is_counter).collect(),
+        fields: FxHashMap::default(),
+    };
+    let mut contents = Contents::default();
+    if search.wanted.is_empty() {
+        return contents;
+    }
+    for (at, message) in timeline.messages.iter().enumerate() {
+        let body = serde_json::from_str(message.send.body.get()).unwrap_or_default();
+        search.visit(&body, child(0, &message.kind), at);
+    }
+    let fields = search.fields.into_values();
+    let fields = fields.filter(|field| field.has_distinctive_element && !field.has_other_values);
+    let mut mentions: Vec<_> = fields.flat_map(|field| field.mentions).collect();
+    mentions.sort_unstable();
+    mentions.dedup();
+    for (update, message) in mentions {
+        contents.entry(update).or_default().push(message);
+    }
+    contents
+}
+
+fn child(path: u64, name: &str) -> u64 {
+    FxBuildHasher.hash_one((path, name))
+}
+
+impl Search<'_> {
+    fn visit(&mut self, value: &Value, path: u64, message: usize) {
+        match value {
+            Value::Number(number) => self.note(number.as_str(), path, message),
+            Value::String(text) => self.note(text, path, message),
+            Value::Array(items) => {
+                for item in items {
+                    self.visit(item, child(path, "[]"), message);
+                }
+            }
+            Value::Object(fields) => {
+                for (name, field) in fields {
+                    // Some programs send a set as the keys of an object.
+                    self.note(name, child(path, "{}"), message);
+                    if name != "msg_id" && name != "in_reply_to" {
+                        self.visit(field, child(path, name), message);
+                    }
+                }
+            }
+            Value::Null | Value::Bool(_) => {}
+        }
+    }
+
+    fn note(&mut self, text: &str, path: u64, message: usize) {
+        let field = self.fields.entry(path).or_default();
+        let Some(&update) = self.elements.get(text) else {
+            field.has_other_values = true;
+            return;
+        };
+        field.has_distinctive_element |= text.len() >= MIN_DISTINCTIVE_LEN;
+        if self.wanted.contains(&update) {
+            field.mentions.push((update, message));
+        }
+    }
+}

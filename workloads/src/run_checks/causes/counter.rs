@@ -1,0 +1,162 @@
+//! Explains the wrong final value of a counter.
+
+use checker::{EventKind, listed};
+
+use super::Explanation;
+use super::drops::Drops;
+use super::log::{Action, Op};
+use super::sentences::{self, counted, seconds};
+use super::strategy::Fit;
+use super::timeline::Timeline;
+
+/// Maximum number of adds listed in a sentence.
+const MAX_LISTED: usize = 3;
+
+/// Explains a final read by the adds that its node lacks or counts twice, if the fits agree on
+/// them. Otherwise lists the faults that may have had an effect.
+pub(super) fn explain(timeline: &Timeline<'_>, fits: &[Fit], read: &Op) -> Explanation {
+    let mut explanation = Explanation::default();
+    let Some(node) = timeline.node(&read.node) else {
+        return explanation;
+    };
+    let is_read = |total| matches!(read.action, Action::Read(read) if read == total);
+    let mut all = fits.iter().map(|fit| miscounted(timeline, fit, node));
+    let agreed = all.next().filter(|first| all.all(|other| other == *first));
+    let agreed = agreed.filter(|_| fits.iter().all(|fit| is_read(fit.totals[node])));
+    let (lost, repeated) = agreed.unwrap_or_default();
+    let replica = Replica {
+        timeline,
+        fits,
+        node,
+    };
+    if !lost.is_empty() {
+        replica.explain_lost(&lost, &mut explanation);
+    }
+    if !repeated.is_empty() {
+        replica.explain_repeated(&repeated, &mut explanation);
+    }
+    let adds = lost.iter().chain(&repeated);
+    explanation.ops = adds.map(|add| timeline.updates[*add].op.index).collect();
+    if explanation.ops.is_empty() {
+        let unknown = "The messages do not show which adds are affected.".to_owned();
+        explanation.sentences.push(unknown);
+        explanation
+            .sentences
+            .extend(sentences::faults_at(timeline, node));
+    }
+    explanation
+}
+
+/// Returns the acknowledged adds that can change a sum.
+fn acknowledged(timeline: &Timeline<'_>) -> impl Iterator<Item = usize> {
+    (0..timeline.updates.len()).filter(|at| {
+        let update = &timeline.updates[*at];
+        update.op.end == EventKind::Ok && update.amount != 0
+    })
+}
+
+/// Returns the adds that a node lacks, and those that it counts more than once.
+fn miscounted(timeline: &Timeline<'_>, fit: &Fit, node: usize) -> (Vec<usize>, Vec<usize>) {
+    let counts = &fit.counts[node];
+    let wrong = acknowledged(timeline).filter(|add| counts[*add] != 1);
+    wrong.partition(|add| counts[*add] == 0)
+}
+
+/// A node with a wrong sum.
+struct Replica<'a> {
+    timeline: &'a Timeline<'a>,
+    fits: &'a [Fit],
+    node: usize,
+}
+
+impl Replica<'_> {
+    fn explain_lost(&self, lost: &[usize], explanation: &mut Explanation) {
+        let Self {
+            timeline,
+            fits,
+            node,
+        } = *self;
+        let name = &timeline.log.nodes[node];
+        let foreign = acknowledged(timeline).filter(|add| timeline.updates[*add].op.node != *name);
+        let lacks = match lost.len() > 1 && foreign.eq(lost.iter().copied()) {
+            true => "has only what was added at itself, and lacks",
+            false => "lacks",
+        };
+        let sentences = &mut explanation.sentences;
+        sentences.push(format!("{name} {lacks} {}.", self.list(lost)));
+        let erased_at = |add: &usize| {
+            let mut times = fits
+                .iter()
+                .map(|fit| fit.forgotten.get(&(node, *add)).copied());
+            times
+                .next()?
+                .filter(|first| times.all(|other| other == Some(*first)))
+        };
+        let kills: Vec<u64> = lost.iter().filter_map(erased_at).collect();
+        if let Some(last_ns) = kills.iter().max() {
+            let them = them(kills.len(), lost.len());
+            let last = seconds(*last_ns);
+            sentences.push(format!("{name} had {them} before it was killed at {last}."));
+        }
+        let never_had = lost.iter().copied().filter(|add| erased_at(add).is_none());
+        let drops = Drops::find(timeline, fits, &never_had.collect(), &[node]);
+        if !drops.messages.is_empty() {
+            let them = them(drops.updates, lost.len());
+            sentences.push(sentences::dropped(timeline, &drops, &them));
+            explanation.messages = timeline.ids(&drops.messages);
+        } else if kills.len() < lost.len() {
+            sentences.extend(sentences::faults_at(timeline, node));
+        }
+    }
+
+    fn explain_repeated(&self, repeated: &[usize], explanation: &mut Explanation) {
+        let Self {
+            timeline,
+            fits,
+            node,
+        } = *self;
+        let name = &timeline.log.nodes[node];
+        let is_carrier = |at: &usize| {
+            let message = &timeline.messages[*at];
+            let carries = |fit: &Fit| {
+                let mut carried = fit.carried(timeline, *at).iter();
+                carried.any(|add| repeated.binary_search(add).is_ok())
+            };
+            message.to == node && !message.deliveries.is_empty() && fits.iter().all(carries)
+        };
+        let carriers: Vec<usize> = (0..timeline.messages.len()).filter(is_carrier).collect();
+        explanation.messages.extend(timeline.ids(&carriers));
+        explanation.sentences.push(format!(
+            "{name} received and counted more than once {}.",
+            self.list(repeated)
+        ));
+    }
+
+    /// Formats adds as "2 adds: line 5 (+4 at n0) and line 9 (+1 at n1)".
+    fn list(&self, adds: &[usize]) -> String {
+        let updates = adds.iter().map(|add| &self.timeline.updates[*add]);
+        let mut items: Vec<String> = updates
+            .take(MAX_LISTED)
+            .map(|add| {
+                format!(
+                    "line {} ({:+} at {})",
+                    add.op.index + 1,
+                    add.amount,
+                    add.op.node
+                )
+            })
+            .collect();
+        if adds.len() > MAX_LISTED {
+            items.push(format!("{} more", adds.len() - MAX_LISTED));
+        }
+        format!("{}: {}", counted(adds.len(), "add"), listed(&items))
+    }
+}
+
+fn them(some: usize, all: usize) -> String {
+    match all {
+        1 => "it".to_owned(),
+        _ if some == all => "them".to_owned(),
+        _ => format!("{some} of them"),
+    }
+}

@@ -1,0 +1,61 @@
+//! Finds the dropped messages that carried missing updates.
+
+use std::collections::BTreeSet;
+
+use super::strategy::Fit;
+use super::timeline::Timeline;
+
+/// Dropped messages that would have brought missing updates to a node.
+#[derive(Default)]
+pub(super) struct Drops {
+    pub(super) messages: Vec<usize>,
+    /// The number of missing updates that they carried.
+    pub(super) updates: usize,
+    /// Whether it is established that no update was sent to the same node again.
+    pub(super) is_never_resent: bool,
+}
+
+impl Drops {
+    /// Returns the drops on which all fits agree. `nodes` are the nodes that lack the updates.
+    pub(super) fn find(
+        timeline: &Timeline<'_>,
+        fits: &[Fit],
+        missing: &BTreeSet<usize>,
+        nodes: &[usize],
+    ) -> Self {
+        let mut drops = Self::default();
+        // Pairs of an update and the node to which it was sent.
+        let mut attempts = BTreeSet::new();
+        let mut may_be_resent = false;
+        for (at, message) in timeline.messages.iter().enumerate() {
+            let is_to_lacking_node = nodes.contains(&message.to);
+            let needed = |fit: &Fit| -> BTreeSet<usize> {
+                let lacks = |update: &usize| fit.counts[message.to][*update] == 0;
+                let carried = fit.carried(timeline, at).iter().copied();
+                let carried = carried.filter(|_| fit.relays || is_to_lacking_node);
+                carried
+                    .filter(lacks)
+                    .filter(|update| missing.contains(update))
+                    .collect()
+            };
+            if message.dropped().is_none() {
+                // A message without a known purpose may be a retransmission that had no effect.
+                let is_empty = |fit: &Fit| fit.carried(timeline, at).is_empty();
+                let is_candidate = is_to_lacking_node && !message.is_response;
+                may_be_resent |= is_candidate && !attempts.is_empty() && fits.iter().all(is_empty);
+                continue;
+            }
+            let by_fit: Vec<_> = fits.iter().map(needed).collect();
+            let is_agreed = |update: &&usize| by_fit.iter().all(|all| all.contains(update));
+            let agreed: Vec<_> = by_fit.iter().take(1).flatten().filter(is_agreed).collect();
+            may_be_resent |= by_fit.iter().any(|all| all.len() > agreed.len());
+            drops.messages.extend((!agreed.is_empty()).then_some(at));
+            for update in agreed {
+                may_be_resent |= !attempts.insert((*update, message.to));
+            }
+        }
+        drops.is_never_resent = !may_be_resent;
+        drops.updates = BTreeSet::from_iter(attempts.iter().map(|(update, _)| update)).len();
+        drops
+    }
+}

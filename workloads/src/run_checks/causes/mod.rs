@@ -1,0 +1,119 @@
+//! Explains the anomalies of replicated counters and sets from the messages of the run.
+//!
+//! The checker knows that an update is missing. This module finds the messages that carried the
+//! update, their fate, and the fault that was active. It knows no message format, so it has two
+//! sources of evidence:
+//!
+//! - `contents` finds the elements of a set in the bodies of messages.
+//! - `strategy` simulates common replication strategies on the recorded deliveries, and accepts
+//!   those that reproduce every read of every node.
+//!
+//! If neither applies, the explanation only lists the drops and kills, and names no operation.
+//! A passing run pays for the `log` alone, which parses no message.
+
+mod contents;
+mod counter;
+mod drops;
+mod log;
+mod sentences;
+mod set;
+mod strategy;
+mod timeline;
+
+use checker::run::{Anomaly, CheckResult};
+use checker::{Level, ModelKind};
+
+use crate::Event;
+use crate::generator::Setup;
+use crate::workload::{Judge, Workload};
+use log::{Action, Log};
+use timeline::Timeline;
+
+/// Maximum number of adds, and of messages between nodes, that an explanation adds as evidence.
+const MAX_EVIDENCE: usize = 10;
+
+/// Records a run, and explains the anomalies of its replicated counter or set.
+pub(super) struct Causes {
+    check: &'static str,
+    log: Log,
+}
+
+/// The sentences and the evidence that are added to an anomaly.
+#[derive(Default)]
+struct Explanation {
+    sentences: Vec<String>,
+    /// Operations, by the index of their invocation.
+    ops: Vec<u64>,
+    /// Messages, by id.
+    messages: Vec<u64>,
+}
+
+impl Causes {
+    /// Returns `None` unless the workload has an eventually consistent counter or grow-only set.
+    pub(super) fn new(workload: &Workload, setup: &Setup<'_>) -> Option<Self> {
+        workload.checks.iter().find_map(|check| {
+            let Judge::Guarantee(guaranteed) = &check.judge else {
+                return None;
+            };
+            let model = guaranteed.guarantee.model;
+            let is_supported = matches!(model, ModelKind::Counter | ModelKind::GSet);
+            (is_supported && guaranteed.guarantee.level == Level::Eventual).then(|| Self {
+                check: check.name,
+                log: Log::new(guaranteed, setup.node_ids),
+            })
+        })
+    }
+
+    pub(super) fn on_event(&mut self, event: &Event) {
+        self.log.on_event(event);
+    }
+
+    /// Extends the anomalies of the check with their causes.
+    pub(super) fn explain(&self, checks: &mut [CheckResult]) {
+        let Some(check) = checks.iter_mut().find(|check| check.name == self.check) else {
+            return;
+        };
+        if check.anomalies.is_empty() || !self.log.is_complete {
+            return;
+        }
+        let timeline = Timeline::new(&self.log);
+        let fits = strategy::fits(&timeline);
+        let ops = check.anomalies.iter().flat_map(|anomaly| &anomaly.ops);
+        let contents = contents::find(&timeline, ops.filter_map(|op| timeline.update_of(*op)));
+        for number in 0..check.anomalies.len() {
+            let anomaly = &check.anomalies[number];
+            let ops: Vec<_> = anomaly
+                .ops
+                .iter()
+                .filter_map(|op| self.log.op(*op))
+                .collect();
+            let explanation = match (anomaly.kind.as_str(), &ops[..]) {
+                ("lost-element", [add, reads @ ..]) if matches!(add.action, Action::Add(..)) => {
+                    set::explain(&timeline, &fits, &contents, add, reads)
+                }
+                ("lost-add" | "phantom-add", [read, ..]) if ops.iter().all(|op| op.is_final) => {
+                    Some(counter::explain(&timeline, &fits, read))
+                }
+                ("lost-add" | "lost-element" | "counter-regress", [first, second]) => {
+                    sentences::kill_between(&timeline, first, second)
+                }
+                _ => None,
+            };
+            if let Some(explanation) = explanation {
+                explanation.add_to(check, number);
+            }
+        }
+    }
+}
+
+impl Explanation {
+    fn add_to(self, check: &mut CheckResult, number: usize) {
+        for sentence in &self.sentences {
+            check.extend_summary(number, sentence);
+        }
+        // Reports quote only the first operations and messages, so the cause goes first.
+        let Anomaly { ops, messages, .. } = &mut check.anomalies[number];
+        ops.splice(..0, self.ops.into_iter().take(MAX_EVIDENCE));
+        messages.splice(..0, self.messages.into_iter().take(MAX_EVIDENCE));
+    }
+}
