@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist slurm arm test check fmt lint deny docs demo zoo exact fuzz nightly macos portable mutants bench e2e
+.PHONY: help setup build dist slurm arm test check fmt lint deny docs demo zoo exact fuzz nightly macos portable mutants suite-mutation bench e2e
 
 CARGO ?= cargo
 # A fixed version, so that a new release of the tool cannot break an old commit.
@@ -109,7 +109,7 @@ fuzz: build ## Fuzz all readers and the rules of histories, a minute each: needs
 
 # Most tests of random histories are told how many to try when they are compiled; tests by proptest
 # that do not say a number themselves read it when they run.
-nightly: setup exact arm macos portable ## Try twenty times as many random histories, repeat programs: takes hours
+nightly: setup suite-mutation exact arm macos portable ## Try twenty times as many random histories, repeat programs: takes hours
 	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p harness --test exercises
 	@EXPLANATION_RUNS=1000 $(CARGO) test --locked --release -p harness --test verdicts explanations
 	@SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p harness --test verdicts virtual_time::
@@ -129,6 +129,10 @@ mutants: ## Break the checker in small ways and see which ones its tests miss (S
 	@mkdir -p target
 	@$(CARGO) mutants --package checker --shard $(SHARD) --sharding round-robin --output target \
 		-- --locked --lib
+
+suite-mutation: build ## Grade variants of correct programs by the built-in suites (SUITES="counter raft")
+	@status=0; .ci/suite-mutation $(SPLITBRAIN) $(SUITES) || status=$$?; \
+		$(MAKE) --no-print-directory docs; exit $$status
 
 bench: ## Measure
 	@$(CARGO) bench --locked --workspace

@@ -7,6 +7,7 @@ mod clusters;
 mod languages;
 mod markdown;
 mod protocol;
+mod suite_mutation;
 #[path = "../zoo/trial.rs"]
 mod trial;
 mod workload;
@@ -25,6 +26,7 @@ fn pages() -> Vec<(String, String)> {
         ("anomalies.md".to_owned(), anomalies::page()),
         ("languages.md".to_owned(), languages()),
         ("protocol.md".to_owned(), protocol::page()),
+        ("suite-mutation.md".to_owned(), suite_mutation::page()),
         ("workloads.md".to_owned(), workload::index()),
         ("zoo.md".to_owned(), zoo::page()),
     ];

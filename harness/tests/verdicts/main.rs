@@ -9,6 +9,7 @@ mod desk;
 mod exercises;
 mod limits;
 mod replay;
+mod mutation;
 mod requirements;
 mod seed_tasks;
 mod explanations;

@@ -1,0 +1,126 @@
+//! The mutation table of the built-in suites, from the results of `make suite-mutation`.
+
+use serde::Deserialize;
+use workloads::suite::{BUILT_IN, built_in};
+use workloads::variant::Variant;
+use workloads::{built_in_workloads, workload_names};
+
+use super::markdown::{NOTICE, code, paragraph, table};
+
+/// The recorded result of one variant in one suite.
+#[derive(Deserialize)]
+struct Row {
+    name: String,
+    outcome: String,
+    items: Vec<String>,
+    #[serde(default)]
+    reason: String,
+}
+
+/// Returns the recorded rows of every built-in suite. A suite without a file has none.
+fn results() -> Vec<(&'static str, Vec<Row>)> {
+    let workloads = workload_names().filter(|name| built_in(name).is_none());
+    let suites = BUILT_IN.iter().map(|suite| suite.name).chain(workloads);
+    let read = |suite| {
+        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/generated_docs");
+        let text = std::fs::read_to_string(format!("{dir}/suite_mutation/{suite}.jsonl"));
+        let text = text.unwrap_or_default();
+        let rows = text.lines().map(serde_json::from_str);
+        (suite, rows.map(|row| row.expect("a row")).collect())
+    };
+    suites.map(read).collect()
+}
+
+pub(crate) fn page() -> String {
+    let intro = paragraph(
+        "[`check-suite`](suites.md#mutation-testing) derives these variants from each suite's \
+         correct program. `make suite-mutation` grades them with seed 1 and updates this page. Add \
+         `SUITES=\"counter raft\"` to grade only some suites. \"n/a\" marks a variant that cannot \
+         differ from the correct program, and an empty cell one that was not graded.",
+    );
+    let results = results();
+    let broken = paragraph("Each must lose points. A cell names the first item that it fails.");
+    let correct = paragraph("Each must keep every point.");
+    format!(
+        "# Mutation table of the built-in suites\n\n{NOTICE}\n{intro}\n\
+         ## Broken variants\n\n{broken}\n{}\n## Correct variants\n\n{correct}\n{}\n\
+         ## Exceptions\n\n{}\n## Delays\n\n{}",
+        matrix(&results, false),
+        matrix(&results, true),
+        exceptions(&results),
+        delays(),
+    )
+}
+
+fn matrix(results: &[(&str, Vec<Row>)], is_correct: bool) -> String {
+    let variants = || {
+        Variant::ALL
+            .iter()
+            .filter(move |one| one.is_correct() == is_correct)
+    };
+    let legend = variants().map(|one| vec![code(one.as_str()), one.doc().to_owned()]);
+    let head: Vec<&str> = ["suite"]
+        .into_iter()
+        .chain(variants().map(|one| one.as_str()))
+        .collect();
+    let rows = results.iter().map(|(suite, rows)| {
+        let row_of = |variant: &Variant| rows.iter().find(|row| row.name == variant.as_str());
+        let cells = variants().map(|variant| row_of(variant).map_or(String::new(), cell));
+        [code(suite)].into_iter().chain(cells).collect()
+    });
+    format!(
+        "{}\n{}",
+        table(&["variant", "behavior"], legend),
+        table(&head, rows)
+    )
+}
+
+fn cell(row: &Row) -> String {
+    match row.outcome.as_str() {
+        "caught" => code(&row.items[0]),
+        "not-applicable" => "n/a".to_owned(),
+        "allowed" | "forbidden" => format!("[{}](#exceptions)", row.outcome),
+        "passed" => "passed".to_owned(),
+        other => format!("**{}**", other.to_uppercase()),
+    }
+}
+
+fn exceptions(results: &[(&str, Vec<Row>)]) -> String {
+    let rows = results.iter().flat_map(|(suite, rows)| {
+        let is_exception = |row: &&Row| matches!(row.outcome.as_str(), "allowed" | "forbidden");
+        let cells = |row: &Row| vec![code(suite), code(&row.name), row.reason.clone()];
+        rows.iter().filter(is_exception).map(cells)
+    });
+    table(&["suite", "variant", "reason"], rows)
+}
+
+fn delays() -> String {
+    let intro = paragraph("These workloads replace a [default delay](suites.md#exceptions).");
+    let rows = built_in_workloads().flat_map(|workload| {
+        workload.variants.iter().filter_map(|(name, table)| {
+            let delay = format!("{} ms", table.delay_ms?);
+            Some(vec![code(workload.name), code(name), delay])
+        })
+    });
+    format!(
+        "{intro}\n{}",
+        table(&["workload", "variant", "delay"], rows)
+    )
+}
+
+#[test]
+fn every_suite_has_results_and_all_are_expected_or_explained() {
+    let mut problems = Vec::new();
+    for (suite, rows) in results() {
+        problems.extend(rows.is_empty().then(|| format!("{suite}: no results")));
+        for row in rows {
+            if matches!(row.outcome.as_str(), "survived" | "failed" | "unknown") {
+                problems.push(format!("{suite}: {} {}", row.name, row.outcome));
+            }
+        }
+    }
+    assert!(
+        problems.is_empty(),
+        "run `make suite-mutation`: {problems:#?}"
+    );
+}
