@@ -111,9 +111,8 @@ fuzz: build ## Fuzz all readers and the rules of histories, a minute each: needs
 # that do not say a number themselves read it when they run.
 nightly: setup suite-mutation exact arm macos portable ## Try twenty times as many random histories, repeat programs: takes hours
 	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p harness --test exercises
-	@EXPLANATION_RUNS=1000 $(CARGO) test --locked --release -p harness --test verdicts explanations
-	@SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p harness --test verdicts virtual_time::
-	@ALL_CLUSTER_SUITES=1 $(CARGO) test --locked --release -p harness --test verdicts clusters
+	@EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p harness \
+		--test verdicts
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) $(CARGO) test --locked --release --workspace \
 		--lib --test fuzz_targets -- --include-ignored
 

@@ -7,6 +7,7 @@ pub(crate) enum Flaw {
     ForgetsOnKill,
     NoGossip,
     NoRetry,
+    NeedsPeers,
     // echo
     EchoesPrevious,
     CutsText,

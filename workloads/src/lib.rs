@@ -59,6 +59,7 @@ pub mod workload_file;
 
 pub use event::Event;
 pub use generator::{Answer, ClientView, Generator, Op, Setup};
+pub use maelstrom::PASSES as MAELSTROM_PASSES;
 pub use monitor::Monitor;
 pub use operations::{Required, Rpc};
 pub use options::RunOptions;

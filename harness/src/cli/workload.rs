@@ -49,6 +49,10 @@ fn requirements(workload: &Workload, output: &Output) -> String {
     {
         text += &output.paragraph(&format!("- {promise} (check: {check})"));
     }
+    if workload.availability.threshold > 0.0 && !workload.availability.under_faults {
+        let rule = "- Without faults, every node completes nearly all requests of each kind.";
+        text += &output.paragraph(&format!("{rule} (check: availability)"));
+    }
     text + "\n"
 }
 

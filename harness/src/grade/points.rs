@@ -106,7 +106,8 @@ pub(super) fn of_runs(
     let Some((verdict, _)) = worst else {
         return undecided(item, "no run was done".to_owned());
     };
-    let first = judged.iter().zip(&runs).find(|((v, _), _)| v == verdict);
+    let like_worst = judged.iter().zip(&runs).filter(|((v, _), _)| v == verdict);
+    let first = like_worst.min_by_key(|((_, note), _)| note.is_empty());
     let note = first.map_or("", |((_, note), _)| note).to_owned();
     let run = first.and_then(|(_, run)| run.as_ref().ok());
     let run = run.filter(|_| expect != Verdict::Invalid);
@@ -126,7 +127,7 @@ fn judge(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, St
     };
     if expect != Verdict::Invalid {
         return match run.verdict {
-            Verdict::Valid => (Verdict::Valid, reached(run)),
+            Verdict::Valid => (Verdict::Valid, remarks(run)),
             other => (other, run.summary.clone()),
         };
     }
@@ -154,10 +155,13 @@ fn judge(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, St
     }
 }
 
-/// The limits of a run beside what it reached, if it has any.
-fn reached(run: &VerdictDocument) -> String {
-    let limits = run.checks.iter().find(|check| check.name == "limits");
-    limits.map_or(String::new(), |check| check.summary.clone())
+/// Returns the note of a valid run: its limits with the measured values, and its warnings.
+fn remarks(run: &VerdictDocument) -> String {
+    let checks = run.checks.iter().filter(|check| {
+        check.name == "limits" || check.figures.contains_key(workloads::MAELSTROM_PASSES)
+    });
+    let summaries: Vec<&str> = checks.map(|check| &*check.summary).collect();
+    summaries.join(" ")
 }
 
 /// The row of a cluster: the item's points, in proportion to the points of the passed checks.

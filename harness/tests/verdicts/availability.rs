@@ -115,7 +115,13 @@ fn a_counter_that_gossips_every_five_seconds_gets_every_point() {
     let grade = json(&desk, "grade counter --bin ./counter_gossip_5s.py");
     assert_eq!(grade["points"], 100, "{grade:#}");
     let args = "grade counter --item cluster --recovery 1 --bin ./counter_gossip_5s.py";
-    assert_eq!(json(&desk, args)["points"], 0);
+    let hasty = json(&desk, args);
+    assert_eq!(hasty["points"], 0);
+    assert!(
+        hasty["items"][0]["note"]
+            .to_string()
+            .contains("1 s to recover")
+    );
 }
 
 #[test]
@@ -125,7 +131,9 @@ fn gossip_glomers_is_graded_by_its_published_rules_unless_strict() {
         let args = format!("grade gossip-glomers --item 4 {flag} --bin ./late_counter.py");
         json(&desk, &args)
     };
-    assert_eq!(grade("")["points"], 15);
+    let lenient = grade("");
+    assert_eq!(lenient["points"], 15);
+    assert!(lenient["items"][0]["note"].to_string().contains("Warning"));
     let strict = grade("--strict");
     assert_eq!(strict["points"], 0);
     assert!(strict["replay"].to_string().contains(" --strict "));

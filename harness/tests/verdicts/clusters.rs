@@ -65,13 +65,13 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
     }
 }
 
-/// Covers `quorum-kv`, or all four suites if `ALL_CLUSTER_SUITES` is set.
+/// Covers `quorum-kv`, or all four suites if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
 fn each_item_passes_the_correct_program_and_catches_its_bugs() {
     let Some(desk) = Desk::in_any_time() else {
         return;
     };
-    let count = std::env::var_os("ALL_CLUSTER_SUITES").map_or(1, |_| SUITES.len());
+    let count = std::env::var_os("SPLITBRAIN_NIGHTLY").map_or(1, |_| SUITES.len());
     let bugs = bugs();
     for suite in SUITES.into_iter().take(count).map(suite) {
         for item in &suite.items {

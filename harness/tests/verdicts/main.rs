@@ -7,12 +7,12 @@ mod clusters;
 #[expect(dead_code, reason = "shared with the tests of exercises")]
 mod desk;
 mod exercises;
+mod explanations;
 mod limits;
-mod replay;
 mod mutation;
+mod replay;
 mod requirements;
 mod seed_tasks;
-mod explanations;
 #[path = "../exact/skip.rs"]
 mod skip;
 mod virtual_time;

@@ -31,10 +31,6 @@ const OVERLAPPING: &[(&str, &str)] = &[
     ("lin-kv", "fresh-reads"),
 ];
 
-fn workloads() -> impl Iterator<Item = &'static Workload> {
-    built_in_workloads().filter(|workload| !workload.requirements.is_empty())
-}
-
 /// Returns the requirements that the workload's own file states, with their bugs.
 fn own_requirements(workload: &Workload) -> impl Iterator<Item = (&Requirement, &Bug)> {
     workload.requirements.iter().filter_map(|requirement| {
@@ -98,10 +94,14 @@ fn exposes(run: &RunOptions, seed: u64, workload: &Workload, requirement: &Requi
 #[test]
 fn every_check_has_a_requirement() {
     let mut unmapped = Vec::new();
-    for workload in workloads() {
+    for workload in built_in_workloads() {
+        assert!(!workload.requirements.is_empty(), "{}", workload.name);
         let mapped: BTreeSet<_> = workload.requirements.iter().map(|r| r.check).collect();
         let checks = workload.checks.iter().filter(|c| !mapped.contains(c.name));
         unmapped.extend(checks.map(|check| (workload.name, check.name)));
+        if workload.availability.under_faults && !mapped.contains("availability") {
+            unmapped.push((workload.name, "availability"));
+        }
     }
     assert_eq!(unmapped, []);
 }
@@ -109,7 +109,7 @@ fn every_check_has_a_requirement() {
 #[test]
 fn descriptions_leave_promises_to_the_requirements() {
     let mut promises = Vec::new();
-    for workload in workloads() {
+    for workload in built_in_workloads() {
         let doc = workload.doc.to_lowercase();
         let words = doc.split(|c: char| !c.is_alphabetic());
         let found = words.filter(|word| PROMISE_WORDS.contains(word));
@@ -120,7 +120,7 @@ fn descriptions_leave_promises_to_the_requirements() {
 
 #[test]
 fn every_requirement_has_a_bug_of_its_own() {
-    for workload in workloads() {
+    for workload in built_in_workloads() {
         let mut used = BTreeSet::new();
         for (_, bug) in own_requirements(workload) {
             assert!(used.insert(bug.name), "{}: {}", workload.name, bug.name);
@@ -133,7 +133,7 @@ fn every_requirement_has_a_bug_of_its_own() {
 #[test]
 fn a_suite_item_catches_the_bug_of_every_requirement() {
     let mut escaped = Vec::new();
-    for workload in workloads() {
+    for workload in built_in_workloads() {
         let runs = graded_runs(workload);
         let is_simulated = nodes::NODES.iter().any(|node| node.name == workload.name);
         for (requirement, bug) in own_requirements(workload) {

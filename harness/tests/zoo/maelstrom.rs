@@ -6,12 +6,13 @@ use workloads::RunOptions;
 use super::trial::{options, run, verdict};
 
 /// Workload, bug, and the verdict with `--lenient`.
-const HOLES: [(&str, &str, Verdict); 10] = [
+const HOLES: [(&str, &str, Verdict); 11] = [
     ("broadcast", "list-not-set", Verdict::Valid),
     ("broadcast", "invents-element", Verdict::Valid),
     ("broadcast", "first-is-deaf", Verdict::Valid),
     ("g-counter", "overshoots-briefly", Verdict::Valid),
     ("g-counter", "counts-refused", Verdict::Valid),
+    ("g-counter", "needs-peers", Verdict::Valid),
     ("lin-kv", "reads-null", Verdict::Valid),
     ("lin-kv", "misses-keys", Verdict::Valid),
     ("kafka", "ignores-commits", Verdict::Valid),

@@ -5,6 +5,7 @@ mod broadcast;
 mod echo;
 mod g_counter;
 mod lww_kv;
+mod needs_peers;
 mod primary;
 mod proxy;
 mod raft;
@@ -156,7 +157,11 @@ pub fn build(name: &str, bug: Option<&str>, setup: Setup) -> Result<Instance, Un
         },
         ..setup
     };
-    Ok(Instance::new((def.new)(flaws), setup))
+    let mut node = (def.new)(flaws);
+    if flaws.has(Flaw::NeedsPeers) {
+        node = Box::new(needs_peers::NeedsPeers::new(node));
+    }
+    Ok(Instance::new(node, setup))
 }
 
 fn flaws_of(def: &NodeDef, bug: &str) -> Result<Flaws, UnknownNode> {

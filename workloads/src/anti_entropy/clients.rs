@@ -276,8 +276,8 @@ impl Generator for Clients {
     }
 }
 
-/// Returns the requests that give a node one side of each pair in [`COLLISIONS`], ask for its digest,
-/// and make the sets equal again. Nodes get them in lockstep, faster than they can gossip.
+/// Returns the requests that give a node one side of each pair in [`COLLISIONS`], ask for its
+/// digest, and make the sets equal again. Nodes get them in lockstep, faster than they can gossip.
 fn probes(node: usize) -> VecDeque<FinalOp> {
     let probe = |pair: &[[u64; 2]; 2]| {
         let [own, other] = [node % 2, 1 - node % 2].map(|side| FinalOp::Give(pair[side].into()));

@@ -2,8 +2,8 @@
 //!
 //! A write must not get a lower timestamp than an earlier write of the same key at the same node.
 //! Clocks of different nodes differ slightly, and a clock may count whole seconds, so a strictly
-//! greater timestamp is required only after [`CLOCK_TOLERANCE_NS`]. If two writes at one node get the
-//! same timestamp, reads must show the later one.
+//! greater timestamp is required only after [`CLOCK_TOLERANCE_NS`]. If two writes at one node get
+//! the same timestamp, reads must show the later one.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -29,7 +29,7 @@ const WORKLOADS: [&str; 10] = [
 ];
 
 /// The figure of a failed check that Maelstrom would pass: a clause that says why.
-pub(crate) const PASSES: &str = "maelstrom_passes";
+pub const PASSES: &str = "maelstrom_passes";
 
 /// The check of transactions. It cannot pass as long as cycles are not looked for.
 const ISOLATION: &str = "isolation";
@@ -98,7 +98,7 @@ pub(crate) fn compare(checks: &mut [CheckResult], workload: &str, is_lenient: bo
         let Some(why) = why else { continue };
         if is_lenient {
             check.summary = format!(
-                "Passes by --lenient, as in Maelstrom: {why}. Without it: {}",
+                "Warning: {} Maelstrom passes this, because {why}. --strict fails it.",
                 check.summary
             );
             (check.verdict, check.anomalies) = (Verdict::Valid, Vec::new());

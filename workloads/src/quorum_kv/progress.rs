@@ -7,11 +7,9 @@ use checker::run::{Anomaly, CheckResult, OpError};
 use super::Done;
 use super::mapping::request_line;
 use super::settings::Settings;
+use crate::run_checks::availability::Tally;
 
 const NAME: &str = "progress";
-
-/// Number of failed requests that are tolerated in addition to the threshold, as in runs on stdio.
-const SLACK: usize = 2;
 
 /// How operations ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -116,7 +114,7 @@ fn no_read(settings: &Settings, ops: &[Done], counts: Counts) -> Anomaly {
 /// Replicas count separately because a timeout blocks a client, so a replica that hangs gets only
 /// a small share of the requests.
 fn unavailable(settings: &Settings, ops: &[Done]) -> Option<Anomaly> {
-    let mut groups: BTreeMap<(u8, String), Vec<&Done>> = BTreeMap::new();
+    let mut groups: BTreeMap<(u8, String), Tally> = BTreeMap::new();
     for done in ops {
         let (kind, node) = (&done.op.invocation.f, &done.op.invocation.node);
         let error = done.op.completion.error.as_ref();
@@ -129,37 +127,14 @@ fn unavailable(settings: &Settings, ops: &[Done]) -> Option<Anomaly> {
             format!("{kind} requests to {node}"),
         ];
         for key in (0..).zip(names) {
-            groups.entry(key).or_default().push(done);
+            groups
+                .entry(key)
+                .or_default()
+                .record(&done.op, done.op.is_ok());
         }
     }
-    groups.iter().find_map(|((_, requests), group)| {
-        let total = group.len();
-        let slack = if settings.availability < 1.0 {
-            SLACK
-        } else {
-            0
-        };
-        let allowed = slack + total - (total as f64 * settings.availability).ceil() as usize;
-        let failed: Vec<&Done> = group.iter().copied().filter(|d| !d.op.is_ok()).collect();
-        let first = failed.first().filter(|_| failed.len() > allowed)?;
-        let mut errors: BTreeMap<(&str, Option<i64>), (usize, &str)> = BTreeMap::new();
-        for error in failed.iter().filter_map(|d| d.op.completion.error.as_ref()) {
-            let entry = errors.entry((&error.name, error.code));
-            entry.or_insert((0, &error.text)).0 += 1;
-        }
-        let errors = errors.values().map(|(n, text)| format!("{n} x {text}"));
-        let request = &first.op.invocation;
-        let summary = format!(
-            "Unavailable: {} of {total} {requests} failed, expected at most {allowed}. Errors: {}. \
-             First failure: {} at {} at {:.3} s.",
-            failed.len(),
-            errors.collect::<Vec<_>>().join(", "),
-            request.f,
-            request.node,
-            request.time_ns as f64 / 1e9,
-        );
-        Some(Anomaly::new("unavailable", summary).with_op(&first.op))
-    })
+    let mut groups = groups.iter();
+    groups.find_map(|((_, requests), tally)| tally.violation(settings.availability, requests, ""))
 }
 
 fn never_acknowledged(first: Option<&Done>, what: String) -> Anomaly {

@@ -1,5 +1,7 @@
 //! Judges a whole run: the checks that every run has, those of its workload, and its statistics.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use checker::Verdict;
 use checker::run::CheckResult;
 
@@ -13,8 +15,9 @@ use crate::rules::RulesMonitor;
 use crate::side_channel::{Outcome, SIDE_CHANNEL, SideChannel};
 use crate::workload::{self, Workload};
 
-mod availability;
+pub(crate) mod availability;
 mod causes;
+mod deadline;
 mod guarantee;
 mod guard;
 mod limits;
@@ -26,6 +29,7 @@ mod stats;
 pub use stats::{Stats, StatsFold};
 
 use causes::Causes;
+use deadline::Deadline;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
 use guard::Guarded;
@@ -39,6 +43,7 @@ pub struct RunChecks {
     side_channel: Option<Guarded<Outcome>>,
     causes: Option<Causes>,
     stale_answers: StaleAnswers,
+    deadline: Deadline,
     stats: StatsFold,
     options: RunOptions,
     /// The name of the workload in Maelstrom, if it has one.
@@ -91,6 +96,7 @@ impl RunChecks {
                 .map(|monitor| Guarded::new(Box::new(monitor))),
             causes: Causes::new(workload, setup),
             stale_answers: StaleAnswers::default(),
+            deadline: Deadline::new(options),
             stats: StatsFold::default(),
             options: options.clone(),
             maelstrom,
@@ -101,6 +107,7 @@ impl RunChecks {
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
         self.stale_answers.on_event(event);
+        self.deadline.on_event(event);
         if let Some(causes) = &mut self.causes {
             causes.on_event(event);
         }
@@ -163,11 +170,15 @@ impl RunChecks {
                 }),
         );
         if let Some(causes) = &self.causes {
-            causes.explain(&mut checks);
+            // A bug in an explanation must not cost the verdict.
+            let _ = catch_unwind(AssertUnwindSafe(|| causes.explain(&mut checks)));
         }
         // The first three are about the wire, where a stale answer explains nothing.
         for check in &mut checks[3..] {
             self.stale_answers.explain(check);
+        }
+        for check in &mut checks {
+            self.deadline.explain(check);
         }
         let is_requested = self.options.availability.is_some();
         let availability = self.availability.map(finish);

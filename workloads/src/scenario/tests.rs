@@ -118,6 +118,7 @@ fn faults_say_when_and_where() {
                 signal: Signal::Kill,
             },
             Begin::AfterResponses {
+                request: None,
                 from: "client".to_owned(),
                 to: "peer1".to_owned(),
                 count: 1,

@@ -19,14 +19,10 @@ use crate::monitor::Monitor;
 use crate::options::{Availability, RunOptions};
 use crate::workload::{AvailabilityRule, TXN_CONFLICT, Workload};
 use scope::{Conditions, Scope};
-use tally::Tally;
+pub(crate) use tally::Tally;
 
 /// The name of the check.
 const AVAILABILITY: &str = "availability";
-
-/// Number of failed requests that are tolerated in addition to the threshold, so that a leader
-/// change does not fail a short run.
-const SLACK: u64 = 2;
 
 /// A program that completes less than this share of some kind of request does no real work, and
 /// fails even with `--lenient`.
@@ -120,18 +116,12 @@ impl PerKind {
 
     /// Returns an anomaly if too many of these requests failed.
     fn violation(&self, tally: &Tally, requests: &str) -> Option<Anomaly> {
-        let allowed = allowed_failures(tally.total(), self.rule.threshold);
-        let (failed, total) = (tally.failed(), tally.total());
-        let conditions = match self.without_faults.values().map(Tally::failed).sum::<u64>() {
-            healthy if healthy == self.all.failed() => " with no fault active",
-            _ => "",
+        let healthy: u64 = self.without_faults.values().map(Tally::failed).sum();
+        let conditions = match healthy == self.all.failed() {
+            true => " with no fault active",
+            false => "",
         };
-        (failed > allowed).then(|| {
-            tally.anomaly(&format!(
-                "Unavailable: {failed} of {total} {requests} failed{conditions}, expected at most \
-                 {allowed}."
-            ))
-        })
+        tally.violation(self.rule.threshold, requests, conditions)
     }
 
     /// Returns the violations at the most informative level: by kind, by node, or in total.
@@ -159,15 +149,7 @@ impl PerKind {
 
     fn does_real_work(&self) -> bool {
         let mut tallies = self.without_faults.values();
-        tallies.all(|tally| tally.failed() <= allowed_failures(tally.total(), REAL_WORK))
-    }
-}
-
-/// Returns the number of requests out of `total` that may fail. A threshold of 1 has no slack.
-fn allowed_failures(total: u64, threshold: f64) -> u64 {
-    match threshold < 1.0 {
-        true => SLACK + total - (total as f64 * threshold).ceil() as u64,
-        false => 0,
+        tallies.all(|tally| tally.failed() <= tally.allowed_failures(REAL_WORK))
     }
 }
 

@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 
 use checker::run::{Anomaly, OpError, Operation};
 
+/// Number of failed requests that are tolerated in addition to the threshold, so that a leader
+/// change does not fail a short run.
+const SLACK: u64 = 2;
+
 /// Maximum number of characters that are quoted from the text of an error.
 const MAX_QUOTED: usize = 100;
 
 /// A group of requests.
 #[derive(Debug, Default)]
-pub(super) struct Tally {
+pub(crate) struct Tally {
     total: u64,
     /// By name of the error: the number of requests, and the first such error.
     errors: BTreeMap<String, (u64, OpError)>,
@@ -19,7 +23,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub(super) fn record(&mut self, op: &Operation, is_completed: bool) {
+    pub(crate) fn record(&mut self, op: &Operation, is_completed: bool) {
         self.total += 1;
         let Some(error) = op.completion.error.as_ref().filter(|_| !is_completed) else {
             return;
@@ -46,6 +50,32 @@ impl Tally {
             0 => 1.0,
             total => (total - self.failed()) as f64 / total as f64,
         }
+    }
+
+    /// Returns the number of requests that may fail. A threshold of 1 has no slack.
+    pub(super) fn allowed_failures(&self, threshold: f64) -> u64 {
+        match threshold < 1.0 {
+            true => SLACK + self.total - (self.total as f64 * threshold).ceil() as u64,
+            false => 0,
+        }
+    }
+
+    /// Returns an anomaly if too many requests failed. `requests` names the group, and
+    /// `conditions` follows the word "failed".
+    pub(crate) fn violation(
+        &self,
+        threshold: f64,
+        requests: &str,
+        conditions: &str,
+    ) -> Option<Anomaly> {
+        let (failed, total) = (self.failed(), self.total);
+        let allowed = self.allowed_failures(threshold);
+        (failed > allowed).then(|| {
+            self.anomaly(&format!(
+                "Unavailable: {failed} of {total} {requests} failed{conditions}, expected at most \
+                 {allowed}."
+            ))
+        })
     }
 
     /// Returns an anomaly that follows `headline` with the counts by error, most common first, and
