@@ -1,7 +1,7 @@
 //! Refused compare-and-set operations, which the models of registers ignore.
 //!
 //! Clients write every value once. So if a key is known to hold a value before a `cas` starts and
-//! again after it ends, the key held that value throughout, and a `cas` from it must not be refused.
+//! again after it ends, the key held that value throughout, and a `cas` from it must succeed.
 
 use checker::canonical;
 use checker::run::{Anomaly, CheckResult, Findings, Operation};

@@ -432,7 +432,7 @@ fn a_history_in_which_nothing_ended_is_unknown() {
     let open = r#"{"process":0,"type":"invoke","f":"read","value":null}"#;
     let (report, _, exit) = check(open, &["--model", "register"]);
     assert_eq!(exit, Some(3), "{report}");
-    assert!(report.contains("so nothing was tested"), "{report}");
+    assert!(report.contains("no operation succeeded"), "{report}");
 }
 
 #[test]

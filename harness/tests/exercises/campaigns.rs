@@ -60,7 +60,7 @@ fn a_campaign_over_the_zoo_finds_every_bug() {
             });
             !own.any(|cell| cell["verdict"] == "invalid")
         });
-        file = whole.replace("zoo = true", "");
+        file = whole.replace("zoo = true", "shrink = false");
         for workloads::Bug { node, name, .. } in &escaped {
             file += &format!(
                 "[[program]]\nname = '{node}-{name}'\nbin = 'splitbrain'\nworkloads = ['{node}']\n\

@@ -55,7 +55,10 @@ fn the_same_templates_serve_a_store_over_http() {
     );
     let right = desk.json(&run);
     assert_eq!(right["verdict"], "valid", "{}", right["summary"]);
-    assert_eq!(failed(&desk.json(&format!("{run} own"))), ["consistency"]);
+    assert_eq!(
+        failed(&desk.json(&format!("{run} own"))),
+        ["the replicas exchanged data", "consistency"]
+    );
 }
 
 #[test]

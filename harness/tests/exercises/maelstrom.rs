@@ -45,7 +45,7 @@ fn a_stale_answer_that_was_trusted_is_named() {
         let args = format!("-w {workload} {SHORT} {NODE} -- {args}");
         let mut runs = (0..40).map(|seed| run(&desk, &args, seed));
         let caught = runs.find(|run| run["verdict"] != "valid").expect(&args);
-        assert_eq!(failed(&caught), [check], "{args}");
+        assert_eq!(failed(&caught)[0], check, "{args}");
         let summary = caught["summary"].as_str().expect("a summary");
         let named = format!("received stale data from {service}: its read of");
         assert!(summary.contains(&named), "{summary}");

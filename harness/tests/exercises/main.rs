@@ -81,7 +81,12 @@ fn exercises_judge_their_programs_right() {
 #[test]
 fn the_pages_for_teachers_are_true() {
     let Some(desk) = Desk::new() else { return };
-    for page in ["availability.md", "exercises.md", "suites.md", "workload-files.md"] {
+    for page in [
+        "availability.md",
+        "exercises.md",
+        "suites.md",
+        "workload-files.md",
+    ] {
         desk.follow(page);
     }
 }

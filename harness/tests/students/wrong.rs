@@ -71,8 +71,8 @@ fn mistakes_in_last_writer_wins_are_named() {
         ),
         lww(
             "lww-kv/wrong_keeps_greatest_value.py",
-            "convergence/lost-write",
-            "greatest timestamp must win",
+            "register/backwards-merge",
+            "keep the entry with the greater timestamp",
         ),
         lww(
             "lww-kv/wrong_gossip_overwrites.py",

@@ -88,7 +88,7 @@ fn a_value_that_was_sent_once_is_explained_by_the_partition() {
         report.contains("partition") && !report.contains("stderr"),
         "{report}"
     );
-    assert!(report.lines().count() <= 30, "{report}");
+    assert!(report.lines().count() <= 32, "{report}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The basic workloads and their suites: cheats lose points, and unusual correct programs keep them.
+//! The suites of the basic workloads: cheats lose points, and unusual correct programs keep them.
 
 use serde_json::Value;
 

@@ -1,7 +1,7 @@
 //! Checks of the built-in exercises that need more state than a rule over messages has.
 //!
-//! Each is a [`Check`]. One [`Monitor`] pairs requests with their responses, reads `init` and tracks
-//! faults for all of them.
+//! Each is a [`Check`]. One [`Monitor`] pairs requests with their responses, reads `init` and
+//! tracks faults for all of them.
 
 mod ack_queue;
 mod election;

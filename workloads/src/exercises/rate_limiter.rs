@@ -1,8 +1,8 @@
 //! `rate-limiter`: the bounds that every token bucket keeps, however often it is refilled.
 //!
 //! A bucket may get its tokens continuously, one at a time, or `rate` of them once a second. In an
-//! interval of `d` seconds it therefore allows at most `burst + rate * ceil(d)` requests. It refuses
-//! a request only at the end of an interval in which it allowed `burst + rate * floor(d)`.
+//! interval of `d` seconds it therefore allows at most `burst + rate * ceil(d)` requests. It
+//! refuses a request only at the end of an interval in which it allowed `burst + rate * floor(d)`.
 
 use std::collections::BTreeMap;
 

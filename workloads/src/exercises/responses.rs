@@ -8,7 +8,7 @@ use checker::integer;
 use super::{Call, Check, Run, anomaly};
 use crate::pattern::text_of;
 
-/// `lamport-clock`: an event advances the clock by one, from the later of its own and the sent time.
+/// `lamport-clock`: an event adds one to the clock, from the later of its own and the sent time.
 #[derive(Default)]
 pub(super) struct Counts {
     /// An upper bound for the clock after the completed operations.
@@ -100,7 +100,7 @@ impl Check for Listed {
 /// The keys per node below which random variation could explain an uneven spread.
 const MIN_KEYS_PER_NODE: usize = 30;
 
-/// `hash-ring`: every node owns at least a quarter of an equal share, and at most 2.5 times as much.
+/// `hash-ring`: every node owns at least a quarter of an equal share, and at most 2.5 shares.
 #[derive(Default)]
 pub(super) struct Spread {
     /// The owner of each key.

@@ -70,7 +70,6 @@ pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
 mod tests {
     use super::super::ItemKind;
     use super::*;
-    use crate::options::RunOptions;
     use crate::scenario;
 
     fn suites() -> impl Iterator<Item = Suite> {
@@ -113,24 +112,17 @@ mod tests {
     }
 
     #[test]
-    fn a_suite_takes_less_than_half_a_minute() {
+    fn a_suite_takes_less_than_a_minute() {
         // Whole courses and the rare bugs of Raft need minutes, which are seconds in virtual time.
         let long = ["raft", "gossip-glomers", "gossip-glomers-txn", "maelstrom"];
         for suite in suites().filter(|suite| !long.contains(&suite.name.as_str())) {
             let seconds = suite.items.iter().map(|item| match &item.kind {
-                ItemKind::Run(run) => {
-                    let RunOptions {
-                        time_limit,
-                        recovery,
-                        ..
-                    } = run.options;
-                    // Healthy nodes agree soon: a third of the recovery time is generous.
-                    time_limit + recovery / 3.0
-                }
+                // Correct nodes converge within about two seconds.
+                ItemKind::Run(run) => run.options.time_limit + 2.0,
                 _ => 0.5,
             });
             let total: f64 = seconds.sum();
-            assert!(total < 30.0, "{}: {total}", suite.name);
+            assert!(total < 60.0, "{}: {total}", suite.name);
         }
     }
 

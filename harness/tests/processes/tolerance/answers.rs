@@ -52,11 +52,7 @@ fn a_missing_in_reply_to_is_said() {
     outcome.assert_invalid().assert_others_judged();
     let parts = ["echo_ok", "Copy the request's msg_id"];
     outcome.assert_says("protocol", "missing-in-reply-to", &parts);
-    let unanswered = outcome.anomalies("progress", "no-answer");
-    assert!(
-        unanswered[0].contains("n0 did not answer a request (echo)"),
-        "{outcome}"
-    );
+    outcome.assert_says("availability", "unavailable", &["echo requests", "timeout"]);
 }
 
 #[test]
@@ -113,11 +109,7 @@ begun = time.time()";
     assert!(outcome.noted("second-reply") >= 2, "{outcome}");
     // The request that was given up is the node's fault all the same.
     outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says(
-        "progress",
-        "no-answer",
-        &["did not answer a request (echo)"],
-    );
+    outcome.assert_says("availability", "unavailable", &["echo requests", "timeout"]);
 }
 
 #[test]

@@ -70,7 +70,5 @@ def on(m):
         .with("--time-limit", "1")
         .done();
     outcome.assert_invalid().assert_others_judged();
-    for summary in outcome.anomalies("progress", "no-answer") {
-        assert!(summary.contains("n0 did not answer"), "{summary}");
-    }
+    outcome.assert_says("availability", "unavailable", &["echo at n0", "timeout"]);
 }

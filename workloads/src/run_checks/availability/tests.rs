@@ -38,7 +38,7 @@ impl Run {
         Self { fault, ..self }
     }
 
-    /// Checks 2,000 requests of one kind. Request `n` goes to node `n % 3` and ends with `error(n)`.
+    /// Checks 2,000 requests of one kind. Request `n` goes to node `n % 3` and gets `error(n)`.
     fn check(&self, kind: &str, error: impl Fn(u64) -> Option<i64>) -> CheckResult {
         let mut check = monitor(self.workload, &self.options).expect("a check");
         for n in 0..2000 {

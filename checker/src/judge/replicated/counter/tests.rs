@@ -50,10 +50,9 @@ fn a_node_that_keeps_its_adds_to_itself_loses_those_of_others() {
     assert_eq!(kinds(&result), ["lost-add", "diverged"]);
     assert_eq!(
         result.anomalies[0].summary,
-        "n0 ends with 5, but the acknowledged adds make 12: 7 are missing. n0 has only what was \
-         added at itself; lost there: line 3 (+3 at n1) and line 5 (+4 at n1)."
+        "n0 ends with 5, but the acknowledged adds make 12: 7 are missing."
     );
-    assert_eq!(result.anomalies[0].ops, [2, 4, 6]);
+    assert_eq!(result.anomalies[0].ops, [6]);
     assert_eq!(
         result.anomalies[1].summary,
         "The nodes do not agree in the end: n0 with 5 and n1 with 12."
@@ -61,26 +60,12 @@ fn a_node_that_keeps_its_adds_to_itself_loses_those_of_others() {
 }
 
 #[test]
-fn a_lost_add_is_named_for_example() {
-    let result = ending(three_adds(), &[9, 9]);
-    assert_eq!(kinds(&result), ["lost-add"]);
-    assert_eq!(
-        result.summary,
-        "n0 and n1 end with 9, but the acknowledged adds make 12: 3 are missing. It could be, for \
-         example, line 3 (+3 at n1)."
-    );
-}
-
-#[test]
-fn what_is_counted_twice_is_named() {
-    let result = ending(three_adds(), &[16, 16]);
-    assert_eq!(kinds(&result)[0], "phantom-add");
-    assert_eq!(
-        result.summary.split(" (").next(),
-        Some(
-            "n0 and n1 end with 16, but the acknowledged adds make 12: 4 too many. It is as if line 5"
-        )
-    );
+fn no_add_is_blamed_because_its_size_fits() {
+    for (value, kind) in [(9, "lost-add"), (16, "phantom-add")] {
+        let result = ending(three_adds(), &[value, value]);
+        assert_eq!(kinds(&result)[0], kind);
+        assert_eq!(result.anomalies[0].ops, [6, 8], "only the final reads");
+    }
 }
 
 #[test]
@@ -271,7 +256,7 @@ fn a_read_proves_what_had_happened_and_it_counts_later() {
     assert_eq!(shown(3).verdict, Verdict::Valid);
     let result = shown(2);
     assert_eq!(kinds(&result), ["lost-add", "lost-add"]);
-    insta::assert_snapshot!(result.summary, @"n0 ends with 2, but the acknowledged adds make 2, and line 5 proves 1 more (it read 2): 1 is missing. It could be, for example, line 3 (+1 at n0). (1 more)");
+    insta::assert_snapshot!(result.summary, @"n0 ends with 2, but the acknowledged adds make 2, and line 5 proves 1 more (it read 2): 1 is missing. (1 more)");
     insta::assert_snapshot!(result.anomalies[1].summary, @"n0 read 2 (line 9), but it had shown 2 (line 5) and acknowledged 1 more since: that makes 3.");
 }
 
