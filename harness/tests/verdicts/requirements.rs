@@ -78,6 +78,7 @@ fn exposes(run: &RunOptions, seed: u64, workload: &Workload, requirement: &Requi
     let may_overlap = OVERLAPPING.contains(&(workload.name, requirement.name));
     let run = RunOptions {
         stop_on_violation: run.stop_on_violation && !may_overlap,
+        lenient: false,
         ..run.clone()
     };
     let report = simulate(workload.name, bug, Seed(seed), run, &mut |_| {});

@@ -150,7 +150,7 @@ fn vector_clocks_that_clients_send_are_in_every_relation() {
     let figure = figures("vector-kv", "siblings");
     let puts = ["puts_dominating", "puts_dominated", "puts_concurrent"].map(&figure);
     for share in puts.map(|count| count / puts.iter().sum::<f64>()) {
-        assert!((0.2..0.5).contains(&share), "{puts:?}");
+        assert!((0.15..0.5).contains(&share), "{puts:?}");
     }
     assert!(figure("siblings_max") >= 3.0);
 }

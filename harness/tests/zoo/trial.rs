@@ -33,6 +33,7 @@ pub(crate) fn options(workload: &str, node_count: usize, nemesis: &[Fault]) -> R
         nemesis: nemesis.to_vec(),
         nemesis_interval: 3.0,
         timeout: 1000,
+        services: workload_by_name(workload).is_ok_and(|own| own.options.services),
         consistency_models: (workload == "txn-rw-register")
             .then(|| Isolation::ReadCommitted.into()),
         ..RunOptions::default()
