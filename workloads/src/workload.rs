@@ -75,6 +75,12 @@ impl Workload {
         self.operations.request_types(is_read_only)
     }
 
+    /// Returns the names of the clients that play nodes.
+    #[must_use]
+    pub fn players(&self) -> &[String] {
+        &self.operations.players
+    }
+
     /// Whether its `init` has further fields.
     #[must_use]
     pub fn has_own_init(&self) -> bool {

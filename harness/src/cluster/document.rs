@@ -117,7 +117,7 @@ pub fn points_of(document: &VerdictDocument) -> (u32, u32) {
         u32::try_from(figures.sum::<u64>()).unwrap_or(u32::MAX)
     };
     let is_void = document.checks.iter().any(|check| {
-        let is_required = check.figures.get(REQUIRED).is_some();
+        let is_required = check.figures.contains_key(REQUIRED);
         check.name == FAULTS || (is_required && check.verdict != Verdict::Valid)
     });
     let points = if is_void { 0 } else { sum("points") };

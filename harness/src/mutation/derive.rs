@@ -71,6 +71,7 @@ fn on_stdio(variant: Variant, baseline: &Baseline) -> io::Result<Option<GradeReq
     let config = Config {
         variant,
         requests,
+        players: target.workload.map_or(&[][..], Workload::players).to_vec(),
         delay_ms: delay_ms(variant, target),
     };
     Ok(target.with_program(config.wrap(program)?))
@@ -117,7 +118,8 @@ fn affected_requests(variant: Variant, target: &Target) -> Vec<String> {
         Variant::RefuseRequests => updates,
         // Only the main operation, so that the checks of other operations cannot mask a gap.
         Variant::DropUpdates => updates.into_iter().take(1).collect(),
-        Variant::StaleReads => reads.into_iter().chain(updates).take(1).collect(),
+        Variant::StaleReads if reads.is_empty() => updates,
+        Variant::StaleReads => reads.into_iter().take(1).collect(),
         _ => Vec::new(),
     };
     types.into_iter().map(str::to_owned).collect()

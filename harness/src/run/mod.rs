@@ -174,13 +174,8 @@ pub async fn run_plan(
         trust,
         places,
     } = driven;
-    if cause.is_none()
-        && judged
-            .judgement
-            .checks
-            .iter()
-            .any(|c| c.verdict == Verdict::Invalid)
-    {
+    let mut verdicts = judged.judgement.checks.iter().map(|check| check.verdict);
+    if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
         let moved = places.as_ref().map(|places| places.directory(0));
         cause = Cause::of_full_disk(moved.unwrap_or(&nodes_dir));
     }

@@ -165,10 +165,6 @@ for number, line in enumerate(sys.stdin):
 
 /// Tries every eighth bug of the zoo, or all of them if `EXPLANATION_RUNS` is set.
 #[test]
-#[expect(
-    clippy::print_stdout,
-    reason = "the figures are shown with --nocapture"
-)]
 fn the_median_failure_report_is_short() {
     let Some(desk) = Desk::new() else { return };
     let step = std::env::var_os("EXPLANATION_RUNS").map_or(8, |_| 1);

@@ -60,7 +60,8 @@ impl Check for Available {
         let jobs = [&call.request, &call.response].map(|body| integer(&body["job"]));
         match (call.request["type"].as_str(), jobs) {
             (Some("enqueue"), [Some(job), _]) if call.op.is_ok() => {
-                if !self.received_early.remove(&job) {
+                let was_received = self.received_early.remove(&job);
+                if !was_received {
                     self.visible_ns.insert(job, call.end_ns());
                 }
             }

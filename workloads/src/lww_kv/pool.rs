@@ -20,6 +20,9 @@ pub(super) struct Seen {
     pub(super) node: usize,
 }
 
+/// Extra fields that are the same in this many reads do not identify the writer of an entry.
+const CONSTANT_AFTER: usize = 30;
+
 /// The entries seen so far.
 #[derive(Debug, Default)]
 pub(super) struct Pool {
@@ -28,6 +31,9 @@ pub(super) struct Pool {
     newest: BTreeMap<String, Vec<Entry>>,
     /// By node: the fields that it tells beside `value` and `ts`.
     extras: BTreeMap<usize, Body>,
+    /// The number of reads that have returned such fields, and whether they ever differed.
+    reads: usize,
+    have_extras_varied: bool,
 }
 
 impl Pool {
@@ -61,6 +67,8 @@ impl Pool {
         let mut extras = fields.clone();
         extras.remove("value");
         extras.remove("ts");
+        self.reads += 1;
+        self.have_extras_varied |= self.extras.values().any(|other| *other != extras);
         self.extras.insert(node, extras);
     }
 
@@ -86,8 +94,10 @@ impl Pool {
             return None;
         }
         let all: Vec<&Body> = self.extras.values().collect();
-        if all.iter().all(|extras| extras.is_empty()) {
-            return Some([Body::new(), Body::new()]);
+        let is_constant = nodes > 1 && self.reads >= CONSTANT_AFTER && !self.have_extras_varied;
+        if is_constant || all.iter().all(|extras| extras.is_empty()) {
+            let extras = *all.first()?;
+            return Some([extras.clone(), extras.clone()]);
         }
         let distinct: BTreeSet<String> = all
             .iter()

@@ -31,6 +31,9 @@ pub struct Config {
     /// A request type that it refuses, drops or answers from old state; may be repeated.
     #[arg(long = "request", value_name = "TYPE")]
     pub requests: Vec<String>,
+    /// A client that `init` lists as a node; may be repeated.
+    #[arg(long = "player", value_name = "NAME")]
+    pub players: Vec<String>,
     /// The delay of a slow or batching variant.
     #[arg(long, default_value_t = 0)]
     pub delay_ms: u64,
@@ -47,6 +50,7 @@ impl Config {
             format!("--delay-ms={}", self.delay_ms),
         ];
         args.extend(self.requests.iter().map(|kind| format!("--request={kind}")));
+        args.extend(self.players.iter().map(|name| format!("--player={name}")));
         args.extend(["--".to_owned(), bin.to_string_lossy().into_owned()]);
         args.extend(program.args.iter().cloned());
         Ok(Program {

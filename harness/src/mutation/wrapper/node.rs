@@ -30,6 +30,8 @@ pub(super) trait Behavior {
 pub(super) struct Node {
     pub(super) id: String,
     pub(super) ids: Vec<String>,
+    /// The clients that `init` lists as nodes. They are left out of `ids`.
+    pub(super) players: Vec<String>,
     pub(super) now_ms: u64,
     pub(super) to_program: Vec<u8>,
     pub(super) to_network: Vec<u8>,
@@ -45,6 +47,7 @@ impl Node {
             let body = message.body();
             self.id = body["node_id"].as_str().unwrap_or_default().to_owned();
             self.ids = serde_json::from_value(body["node_ids"].clone()).unwrap_or_default();
+            self.ids.retain(|id| !self.players.contains(id));
         }
         behavior.on_input(self, message);
     }

@@ -43,7 +43,7 @@ pub fn run(config: &Config, bin: &Path, args: &[String]) -> io::Result<i32> {
     if let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) {
         // A blocking write would deadlock with a program that is blocked on its own output.
         fcntl(&stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        match relay(behavior.as_mut(), stdin, stdout) {
+        match relay(behavior.as_mut(), &config.players, stdin, stdout) {
             // The harness has closed stdout, so the run is over.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(0),
             result => result?,
@@ -66,10 +66,12 @@ fn use_empty_directory(command: &mut Command) -> io::Result<()> {
 /// Relays until the program has closed its output and the delayed messages are sent.
 fn relay(
     behavior: &mut dyn Behavior,
+    players: &[String],
     program_input: impl Write + AsFd,
     program_output: impl Read + AsFd,
 ) -> io::Result<()> {
     let (started, mut node) = (Instant::now(), Node::default());
+    node.players = players.to_vec();
     let (mut network, mut program) = (Lines::new(io::stdin()), Lines::new(program_output));
     let mut program_input = Some(program_input);
     while program.is_open {

@@ -23,6 +23,7 @@ impl Wrapper {
         let config = Config {
             variant,
             requests: vec!["op".to_owned()],
+            players: Vec::new(),
             delay_ms: 100,
         };
         let mut wrapper = Self {

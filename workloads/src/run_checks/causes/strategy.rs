@@ -163,7 +163,7 @@ impl<'a> Simulation<'a> {
                 Moment::Deliver(_) if self.work > MAX_WORK => return None,
                 Moment::Deliver(message) => self.deliver(message),
                 Moment::Kill { node, time_ns } if self.strategy.forgets => {
-                    self.erase(node, time_ns)
+                    self.erase(node, time_ns);
                 }
                 Moment::ReadEnd { .. } | Moment::Kill { .. } => {}
             }
