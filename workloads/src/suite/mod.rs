@@ -25,6 +25,9 @@ use crate::workload::{Requirement, Workload};
 /// Number of runs for each check of a workload.
 const RUNS_EACH: u32 = 3;
 
+/// The item of a workload's default suite that runs without faults.
+const CALM_ITEM: &str = "availability";
+
 /// What a program is graded by.
 #[derive(Debug, Clone)]
 pub struct Suite {
@@ -197,12 +200,23 @@ impl Suite {
         if checks.is_empty() {
             checks.push(("answers", "Every request is answered as the file says"));
         }
+        // Faults excuse failed requests, so availability needs a run without them.
+        let rule = &workload.availability;
+        if !workload.options.nemesis.is_empty() && !rule.under_faults && rule.threshold > 0.0 {
+            checks.push((
+                CALM_ITEM,
+                "Without faults, nodes complete nearly all requests",
+            ));
+        }
         let item = |(number, (name, doc)): (usize, &(&str, &str))| {
             let others = checks.iter().map(|(other, _)| (*other).to_owned());
-            let options = RunOptions {
-                without: others.filter(|other| other != name).collect(),
+            let mut options = RunOptions {
+                without: others
+                    .filter(|other| other != name && other != CALM_ITEM)
+                    .collect(),
                 ..workload.options.clone()
             };
+            options.nemesis.retain(|_| *name != CALM_ITEM);
             // The first ones get what cannot be divided.
             let points = (100 + checks.len() - 1 - number) / checks.len();
             Item {

@@ -50,6 +50,7 @@ pub(super) fn monitor(workload: &Workload, options: &RunOptions) -> Option<Box<d
             without_faults: BTreeMap::new(),
             all: Tally::default(),
             blocked: Tally::default(),
+            outages: BTreeMap::new(),
         })),
     }
 }
@@ -74,6 +75,16 @@ struct PerKind {
     /// Timeouts during faults. Each one blocks a client for seconds, so their number understates
     /// the outage and none is tolerated.
     blocked: Tally,
+    /// By node: the failures since its last completed request.
+    outages: BTreeMap<String, Outage>,
+}
+
+/// The failed requests of a node that has completed none since.
+#[derive(Default)]
+struct Outage {
+    tally: Tally,
+    /// Whether the node completed any request before.
+    has_served: bool,
 }
 
 impl PerKind {
@@ -88,9 +99,16 @@ impl PerKind {
             return;
         }
         let is_completed = self.rule.is_completed(op);
+        let outage = self.outages.entry(op.invocation.node.clone()).or_default();
+        if is_completed {
+            (outage.tally, outage.has_served) = (Tally::default(), true);
+        }
         let Some(conditions) = self.scope.classify(op, is_completed) else {
             return;
         };
+        if !is_completed {
+            outage.tally.record(op, false);
+        }
         let (kind, node) = (&op.invocation.f, &op.invocation.node);
         let tallies = [
             self.by_node
@@ -144,7 +162,25 @@ impl PerKind {
                  running node to respond even when it cannot reach the others.",
             ));
         }
+        if found.is_empty() {
+            found.extend(self.silent_nodes());
+        }
         found
+    }
+
+    /// Returns the nodes that hang. Their clients are blocked, and send too few requests to exceed
+    /// the slack. Only a workload without leader changes fails a node that served at first.
+    fn silent_nodes(&self) -> impl Iterator<Item = Anomaly> {
+        self.outages.iter().filter_map(|(node, outage)| {
+            let headline = match (outage.has_served, outage.tally.failed()) {
+                (false, 1..) => format!("Unavailable: {node} completed no request."),
+                (true, 2..) if self.rule.under_faults => {
+                    format!("Unavailable: {node} stopped completing requests.")
+                }
+                _ => return None,
+            };
+            Some(outage.tally.anomaly(&headline))
+        })
     }
 
     fn does_real_work(&self) -> bool {

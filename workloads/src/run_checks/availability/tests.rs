@@ -112,6 +112,20 @@ fn one_bad_node_is_not_hidden_by_the_others() {
 }
 
 #[test]
+fn a_node_that_hangs_fails_although_it_gets_few_requests() {
+    let workload = workload_by_name("unique-ids").expect("a workload");
+    for (timeouts, is_valid) in [(&[2][..], false), (&[5, 8], false), (&[5], true)] {
+        let mut check = monitor(workload, &RunOptions::default()).expect("a check");
+        let last = timeouts[timeouts.len() - 1];
+        for n in (0..300).filter(|n| n % 3 != 2 || *n <= last) {
+            let op = operation(n, "generate", timeouts.contains(&n).then_some(TIMEOUT));
+            check.on_event(&Event::Complete(Box::new(op)));
+        }
+        assert_eq!(check.finish().verdict == Verdict::Valid, is_valid);
+    }
+}
+
+#[test]
 fn a_refusal_counts_only_for_a_request_that_can_be_refused() {
     for (workload, kind, code, is_legitimate) in [
         ("lin-kv", "cas", 22, true),
