@@ -14,6 +14,7 @@ pub mod wrapper;
 use std::path::Path;
 
 use checker::Verdict;
+use results::VerdictDocument;
 use results::document::CheckedVariant;
 
 use crate::grade::{GradeRequest, GradeWatcher, grade_item};
@@ -69,9 +70,18 @@ impl Mutant {
             };
             let result = grade_item(&target.below(dir, request), watcher, stop).await?;
             if result.verdict > baseline.result.verdict {
+                // A broken variant that is `unknown` in complete runs has lost the item's points.
+                let is_complete = |run: &VerdictDocument| run.is_complete() && run.error.is_none();
+                let is_caught = !self.is_correct
+                    && !result.runs.is_empty()
+                    && result.runs.iter().all(is_complete);
                 deviations.push(Deviation {
                     item: &target.id,
-                    verdict: result.verdict,
+                    verdict: if is_caught {
+                        Verdict::Invalid
+                    } else {
+                        result.verdict
+                    },
                     note: result.note,
                     exception,
                 });
