@@ -30,7 +30,12 @@ impl Drops {
         for (at, message) in timeline.messages.iter().enumerate() {
             let is_to_lacking_node = nodes.contains(&message.to);
             let needed = |fit: &Fit| -> BTreeSet<usize> {
-                let lacks = |update: &usize| fit.counts[message.to][*update] == 0;
+                let lacks = |update: &usize| {
+                    // No read shows whether a message carried an update that its receiver had.
+                    let erased_ns = fit.forgotten.get(&(message.to, *update));
+                    fit.counts[message.to][*update] == 0
+                        && erased_ns.is_none_or(|erased_ns| *erased_ns <= message.send.time_ns)
+                };
                 let carried = fit.carried(timeline, at).iter().copied();
                 let carried = carried.filter(|_| fit.relays || is_to_lacking_node);
                 carried
