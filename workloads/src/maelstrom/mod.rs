@@ -7,7 +7,7 @@ mod histories;
 mod tests;
 
 use checker::recorded::History;
-use checker::run::CheckResult;
+use checker::run::{Anomaly, CheckResult};
 use checker::{Guarantee, ModelKind, Settings, Verdict};
 
 use crate::run_checks::Stats;
@@ -86,9 +86,21 @@ fn passes(check: &CheckResult, workload: &str, stats: &Stats) -> Option<String> 
     Some(why.to_owned())
 }
 
+/// Makes a message storm `unknown`. Maelstrom's rules allow it, but it ends a run in virtual time.
+fn excuse_message_storm(check: &mut CheckResult) {
+    let is_storm = |anomaly: &Anomaly| anomaly.kind == "message-storm";
+    if !check.anomalies.is_empty() && check.anomalies.iter().all(is_storm) {
+        (check.verdict, check.anomalies) = (Verdict::Unknown, Vec::new());
+        check.summary += " Maelstrom has no such limit. Use --time real to complete the run.";
+    }
+}
+
 /// Marks the failed checks that Maelstrom would pass. They pass with `--lenient`; otherwise, if
 /// nothing else has failed, their summaries say that this is stricter.
 pub(crate) fn compare(checks: &mut [CheckResult], workload: &str, is_lenient: bool, stats: &Stats) {
+    if is_lenient {
+        checks.iter_mut().for_each(excuse_message_storm);
+    }
     let failed = checks.iter_mut().filter(|c| c.verdict == Verdict::Invalid);
     let failed: Vec<_> = failed
         .map(|check| (passes(check, workload, stats), check))

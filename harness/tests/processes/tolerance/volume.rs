@@ -99,6 +99,20 @@ def on(m):
         reply(m, dict(extra, type=body['type'] + '_ok'))";
 
 #[test]
+fn a_storm_is_unknown_by_the_rules_of_maelstrom() {
+    let Some(node) = python(FORGETFUL) else {
+        return;
+    };
+    let run = Run::of("broadcast", &node)
+        .with("--node-count", "3")
+        .with("--time-limit", "5");
+    if ended_by_a_storm(&run).is_some() {
+        let outcome = run.bare("--lenient").done();
+        assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
+    }
+}
+
+#[test]
 fn a_broadcast_that_forgets_what_it_has_seen_ends_a_run_in_virtual_time() {
     let Some(node) = python(FORGETFUL) else {
         return;

@@ -185,7 +185,10 @@ impl PerKind {
 
     fn does_real_work(&self) -> bool {
         let mut tallies = self.without_faults.values();
-        tallies.all(|tally| tally.failed() <= tally.allowed_failures(REAL_WORK))
+        // Maelstrom requires one success of each kind, with or without faults.
+        let has_success = |tally: &Tally| tally.failed() < tally.total();
+        self.by_kind.values().all(has_success)
+            && tallies.all(|tally| tally.failed() <= tally.allowed_failures(REAL_WORK))
     }
 }
 
