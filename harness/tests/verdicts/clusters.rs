@@ -11,6 +11,8 @@ use super::PROGRAMS;
 use super::desk::Desk;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
+const GO_BUILD: &str =
+    r#"build = ["go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "program.out", "."]"#;
 
 fn suite(name: &str) -> Suite {
     built_in(name).expect("built in").suite().expect("a suite")
@@ -32,6 +34,8 @@ fn verdict(desk: &Desk, suite: &Suite, id: &str, replacements: &[(String, String
         .text;
     let text = format!("{base}\n{}", cluster.more)
         .replace(r#"build = ["go", "build", "-o", "/dev/null", "."]"#, "")
+        .replace(GO_BUILD, "")
+        .replace(r#"["./program.out"]"#, r#"["python3", "main.py"]"#)
         .replace(r#"["go", "run", "."]"#, r#"["python3", "main.py"]"#);
     desk.write("scenario.toml", &text);
     let processes = scenario::Scenario::parse(&text).expect("valid").processes;
