@@ -7,9 +7,6 @@ use workloads::{built_in_workloads, workload_names};
 
 use super::markdown::{NOTICE, code, paragraph, table};
 
-/// The suites that have no recorded results yet. `make suite-mutation` grades them too.
-const NOT_GRADED: &[&str] = &["gossip-glomers", "leader-election"];
-
 /// The recorded result of one variant in one suite.
 #[derive(Deserialize)]
 struct Row {
@@ -115,7 +112,7 @@ fn delays() -> String {
 fn every_suite_has_results_and_all_are_expected_or_explained() {
     let mut problems = Vec::new();
     for (suite, rows) in results() {
-        if rows.is_empty() && !NOT_GRADED.contains(&suite) {
+        if rows.is_empty() {
             problems.push(format!("{suite}: no results"));
         }
         for row in rows {

@@ -24,7 +24,12 @@ fn check(desk: &Desk, args: &str) -> (Option<i32>, Value) {
 /// Checks a built-in suite, and compares the outcomes with those in the published table.
 fn assert_matches_table(suite: &str) {
     let Some(desk) = Desk::new() else { return };
-    let (code, outcomes) = check(&desk, &format!("{suite} --variant all"));
+    assert_program_matches_table(&desk, suite, "");
+}
+
+/// Like [`assert_matches_table`], with the arguments that name the correct program.
+fn assert_program_matches_table(desk: &Desk, suite: &str, program: &str) {
+    let (code, outcomes) = check(desk, &format!("{suite} --variant all {program}"));
     assert_eq!(code, Some(0), "{outcomes:#}");
     let table = format!("cat $ROOT/harness/tests/generated_docs/suite_mutation/{suite}.jsonl");
     for line in desk.text(&table).lines() {
@@ -52,6 +57,14 @@ fn vector_kv_matches_the_mutation_table() {
 #[test]
 fn anti_entropy_matches_the_mutation_table() {
     assert_matches_table("anti-entropy");
+}
+
+#[test]
+fn quorum_kv_matches_the_mutation_table() {
+    let Some(desk) = Desk::with(&["go"]) else {
+        return;
+    };
+    assert_program_matches_table(&desk, "quorum-kv", "--dir $ROOT/nodes/programs/quorum-go");
 }
 
 /// Writes `suite.toml` with one short run of a workload that records no exceptions, and `more`.
