@@ -1,4 +1,4 @@
-# A GitHub Action: see docs/ci.md.
+# A GitHub Action: see docs/how-to/ci.md.
 name: Splitbrain
 description: Tests a distributed program under faults, with annotations, a summary and pages
 inputs:

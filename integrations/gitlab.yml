@@ -1,4 +1,4 @@
-# Jobs for GitLab CI, to be included and extended: see docs/ci.md.
+# Jobs for GitLab CI, to be included and extended: see docs/how-to/ci.md.
 # SPLITBRAIN_WHEEL is the path or address of the wheel.
 
 .splitbrain:

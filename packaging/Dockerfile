@@ -1,5 +1,5 @@
 # Splitbrain and some languages, for the processor of the machine that builds it:
-# x86-64 or ARM. From the top of the source (docs/install.md has the rest):
+# x86-64 or ARM. From the top of the source (docs/how-to/install.md has the rest):
 #
 #   docker build -t splitbrain -f packaging/Dockerfile .
 

@@ -94,7 +94,7 @@ pub const LANGUAGES: &[Language] = &[
     },
 ];
 
-/// The adapter for Rafts of the course MIT 6.5840, formerly 6.824. See `docs/labrpc.md`.
+/// The adapter for Rafts of the course MIT 6.5840, formerly 6.824. See `docs/how-to/labrpc.md`.
 pub const LABRPC: Language = Language {
     name: "labrpc",
     aliases: &["6.5840", "6.824"],

@@ -28,7 +28,7 @@ impl Layers {
             || self.namespaces && (!has_network || self.landlock >= SCOPES)
     }
 
-    /// What a program can reach for lack of a layer, in the words of `docs/sandbox.md`.
+    /// What a program can reach for lack of a layer, in the words of `docs/concepts/sandbox.md`.
     #[must_use]
     pub fn open(self) -> Vec<&'static str> {
         let shared = !self.namespaces;

@@ -2,7 +2,7 @@
 //!
 //! A [`Policy`] says what a program may do, and [`Layers`] what this machine can enforce. A
 //! [`Sandbox`] prepares everything beforehand, because between fork and exec only system calls are
-//! allowed. What each layer prevents: `docs/sandbox.md`.
+//! allowed. What each layer prevents: `docs/concepts/sandbox.md`.
 //!
 //! - `view`: which files can be read and written.
 //! - `mounts`, `ruleset`: that view as a mount namespace, and for Landlock.

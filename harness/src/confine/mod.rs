@@ -1,7 +1,7 @@
 //! What programs under test may reach: their sandbox, and their environment variables.
 //!
 //! It is decided once for a process, like its own environment, so that no way of starting a program
-//! can forget it. `docs/sandbox.md` has the rules.
+//! can forget it. `docs/concepts/sandbox.md` has the rules.
 
 mod files;
 mod variables;

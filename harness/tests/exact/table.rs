@@ -90,7 +90,7 @@ nothing else.
 These figures are of Linux on x86-64. On ARM, also in a Mac's container, programs are meant to
 repeat as well, but that was only tried in an emulator (`make arm`): no ARM processor and no Mac
 could be used. On macOS itself and on other processors runs are in real time, and nothing repeats
-([what runs where](install.md#what-was-tried)).
+([what runs where](../how-to/install.md#what-was-tried)).
 
 ";
 

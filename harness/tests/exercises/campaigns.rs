@@ -32,7 +32,7 @@ fn records(desk: &Desk, dir: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_pages_about_campaigns_and_results_are_true() {
-    for page in ["campaigns.md", "results.md"] {
+    for page in ["how-to/run-campaigns.md", "how-to/browse-results.md"] {
         let Some(desk) = Desk::new() else { return };
         desk.follow(page);
     }

@@ -13,7 +13,7 @@ fn thirty_submissions_get_the_points_that_they_deserve() {
         "$ROOT/packaging/package.py $(command -v splitbrain) dist wheel",
         "",
     );
-    desk.follow("class.md");
+    desk.follow("how-to/grade-a-class.md");
     assert_eq!(
         desk.text("tail -n +2 points.csv | cut -d, -f1,2 | tr , ' '"),
         deserved

@@ -11,7 +11,7 @@ const SHORT: &str = "--node-count 3 --time-limit 2 --rate 50";
 #[test]
 fn the_page_for_users_of_maelstrom_is_true() {
     let Some(desk) = Desk::new() else { return };
-    desk.follow("maelstrom.md");
+    desk.follow("how-to/maelstrom.md");
 }
 
 /// Nothing but the service connects the nodes, so `side-channel` must follow values through it.

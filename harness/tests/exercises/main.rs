@@ -82,10 +82,10 @@ fn exercises_judge_their_programs_right() {
 fn the_pages_for_teachers_are_true() {
     let Some(desk) = Desk::new() else { return };
     for page in [
-        "availability.md",
-        "exercises.md",
-        "suites.md",
-        "workload-files.md",
+        "concepts/availability.md",
+        "tutorials/exercise.md",
+        "reference/suites.md",
+        "reference/workload-files.md",
     ] {
         desk.follow(page);
     }
@@ -94,14 +94,14 @@ fn the_pages_for_teachers_are_true() {
 #[test]
 fn the_tutorial_is_true() {
     let Some(desk) = Desk::new() else { return };
-    desk.follow("tutorial.md");
+    desk.follow("tutorials/counter.md");
 }
 
 /// Its last program is a Raft of its own, which passes with as many seeds as `SEEDS` says.
 #[test]
 fn the_tutorial_of_raft_is_true() {
     let Some(desk) = Desk::new() else { return };
-    desk.follow("tutorial-raft.md");
+    desk.follow("tutorials/raft.md");
     let args = "-w raft --time-limit 8 --nemesis-interval 1 --timeout 1000 \
                 --nemesis partition,kill,duplicate,reorder --bin python3 -- raft.py";
     assert_eq!(complaints(&desk, args), [""; 0]);

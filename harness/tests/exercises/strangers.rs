@@ -39,13 +39,13 @@ fn every_attempt_is_prevented_or_told() {
     }
     desk.assert_prints(&format!("python3 -B {HERE}/table.py > table"), "");
     if std::env::var_os("UPDATE_DOCS").is_some() {
-        desk.assert_prints("cp table $ROOT/docs/attempts.md", "");
+        desk.assert_prints("cp table $ROOT/docs/internals/sandbox-tests.md", "");
     }
     // What succeeds without a full sandbox depends on the machine's own limits.
     let full = |file| desk.text(&format!("cut -d '|' -f 1-4,8 {file}"));
     assert_eq!(
         full("table"),
-        full("$ROOT/docs/attempts.md"),
+        full("$ROOT/docs/internals/sandbox-tests.md"),
         "UPDATE_DOCS=1 writes it"
     );
 }
@@ -53,7 +53,7 @@ fn every_attempt_is_prevented_or_told() {
 #[test]
 fn the_page_about_the_sandbox_is_true() {
     let Some(desk) = confined() else { return };
-    desk.follow("sandbox.md");
+    desk.follow("concepts/sandbox.md");
     desk.assert_prints(
         "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo; echo $?",
         "no full sandbox; open: file-metadata ... 78",

@@ -23,15 +23,18 @@ fn docs() -> PathBuf {
 /// Every generated page: its path below docs/, and its text.
 fn pages() -> Vec<(String, String)> {
     let mut pages = vec![
-        ("anomalies.md".to_owned(), anomalies::page()),
-        ("languages.md".to_owned(), languages()),
-        ("protocol.md".to_owned(), protocol::page()),
-        ("suite-mutation.md".to_owned(), suite_mutation::page()),
-        ("workloads.md".to_owned(), workload::index()),
-        ("zoo.md".to_owned(), zoo::page()),
+        ("reference/anomalies.md".to_owned(), anomalies::page()),
+        ("reference/languages.md".to_owned(), languages()),
+        ("reference/protocol.md".to_owned(), protocol::page()),
+        (
+            "reference/suite-mutation.md".to_owned(),
+            suite_mutation::page(),
+        ),
+        ("reference/workloads.md".to_owned(), workload::index()),
+        ("reference/zoo.md".to_owned(), zoo::page()),
     ];
     for workload in workloads::built_in_workloads() {
-        let name = format!("workloads/{}.md", workload.name);
+        let name = format!("reference/workloads/{}.md", workload.name);
         pages.push((name, workload::page(workload)));
     }
     pages
@@ -48,9 +51,13 @@ fn languages() -> String {
 /// stands between the markers, and its text.
 fn parts() -> Vec<(&'static str, &'static str, String)> {
     vec![
-        ("writing-a-node.md", "mistakes", protocol::mistakes()),
-        ("clusters.md", "requirements", clusters::requirements()),
-        ("formats.md", "exit-codes", protocol::exit_codes()),
+        ("how-to/write-a-node.md", "mistakes", protocol::mistakes()),
+        (
+            "how-to/test-a-cluster.md",
+            "requirements",
+            clusters::requirements(),
+        ),
+        ("reference/formats.md", "exit-codes", protocol::exit_codes()),
     ]
 }
 
@@ -101,15 +108,15 @@ fn generated_documents_are_up_to_date() {
 #[test]
 fn no_page_is_left_of_a_workload_that_is_gone() {
     let pages: Vec<String> = pages().into_iter().map(|(path, _)| path).collect();
-    for entry in fs::read_dir(docs().join("workloads")).expect("a directory") {
+    for entry in fs::read_dir(docs().join("reference/workloads")).expect("a directory") {
         let name = entry
             .expect("an entry")
             .file_name()
             .into_string()
             .expect("a name");
         assert!(
-            pages.contains(&format!("workloads/{name}")),
-            "docs/workloads/{name} is stale"
+            pages.contains(&format!("reference/workloads/{name}")),
+            "docs/reference/workloads/{name} is stale"
         );
     }
 }

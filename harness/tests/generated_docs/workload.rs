@@ -16,7 +16,7 @@ pub(crate) fn index() -> String {
     let workloads = table(&["workload", "what it tests"], rows);
     let every = paragraph(
         "Every run is also judged by the checks `protocol`, `crash` and `progress`, which are \
-         described in [protocol.md](protocol.md), and by [`availability`](availability.md). \
+         described in [protocol.md](protocol.md), and by [`availability`](../concepts/availability.md). \
          The check `limits` joins them when an option sets a limit.",
     );
     let faults = Fault::ALL
@@ -74,7 +74,7 @@ fn requirements(info: &Workload) -> Option<String> {
     let intro = paragraph(
         "The requirements hold under every fault that a run injects. Each has a check, and a \
          broken program that you can start with `splitbrain node`. As in every workload, nodes \
-         must also [complete nearly all requests](../availability.md) while no fault is active.",
+         must also [complete nearly all requests](../../concepts/availability.md) while no fault is active.",
     );
     let rows = info.requirements.iter().map(row);
     let rows = table(&["requirement", "check", "broken program"], rows);

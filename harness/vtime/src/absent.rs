@@ -20,7 +20,7 @@ pub fn probe() -> Result<Abilities, Error> {
 fn unavailable() -> Error {
     Error::Unavailable {
         what: format!("this build for {OS} on {ARCH} cannot trace programs, so no run repeats"),
-        hint: "use --time real, or Linux on x86-64 or ARM, also in a container: docs/install.md"
+        hint: "use --time real, or Linux on x86-64 or ARM, also in a container: docs/how-to/install.md"
             .to_owned(),
     }
 }

@@ -14,7 +14,7 @@
 //! - `arch`: all that differs between processors, in a folder for each.
 //!
 //! It exists on Linux, for the processors that `build.rs` finds; elsewhere `absent` says so. How it
-//! works and why: `docs/virtual-time.md`.
+//! works and why: `docs/concepts/virtual-time.md`.
 
 mod abilities;
 mod command;

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Confinement {
     /// How much of the sandbox was in force.
     pub sandbox: SandboxLevel,
-    /// What programs could still reach, in the words of `docs/sandbox.md`.
+    /// What programs could still reach, in the words of `docs/concepts/sandbox.md`.
     pub sandbox_open: Vec<String>,
 }
 

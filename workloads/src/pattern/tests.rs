@@ -11,7 +11,7 @@ fn of(value: &Value) -> Pattern {
 
 #[test]
 fn the_table_of_the_page_is_true() {
-    let page = include_str!("../../../docs/notation.md");
+    let page = include_str!("../../../docs/reference/patterns.md");
     let rows: Vec<&str> = page
         .lines()
         .filter(|line| line.starts_with("| `"))

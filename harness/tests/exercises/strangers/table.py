@@ -1,4 +1,4 @@
-"""Makes all attempts in all settings and prints docs/attempts.md; fails if one succeeds untold.
+"""Makes all attempts in all settings and prints docs/internals/sandbox-tests.md; fails if one succeeds untold.
 
 Run it as root, in a directory of its own that has the program `container`.
 """
@@ -20,7 +20,7 @@ FILES = {
 }
 HEAD = """# Attempts
 
-What a program under test achieves against [the sandbox](sandbox.md). A test makes every attempt in every
+What a program under test achieves against [the sandbox](../concepts/sandbox.md). A test makes every attempt in every
 setting, and writes this page.
 
 `-` is prevented. `told` succeeds, and the verdict names the word in the last column as open. Each cell has
