@@ -1,15 +1,15 @@
-# A GitHub Action: see docs/how-to/ci.md.
+# The Splitbrain GitHub Action. See docs/how-to/ci.md.
 name: Splitbrain
-description: Tests a distributed program under faults, with annotations, a summary and pages
+description: Test a distributed system under faults, with annotations, a job summary and HTML reports
 inputs:
   command:
-    description: test, grade, campaign, cluster or merge
+    description: The command to run (test, grade, campaign, cluster or merge)
     default: grade
   args:
-    description: Its arguments, separated by white space, such as "counter --bin ./node.py"
+    description: Arguments for the command, separated by whitespace, such as "counter --bin ./node.py"
     required: true
   artifact:
-    description: The name under which runs and pages are kept
+    description: Name of the artifact that stores the run directories and HTML reports
     default: splitbrain
 runs:
   using: composite

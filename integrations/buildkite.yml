@@ -1,9 +1,9 @@
-# A campaign in four shards, on agents of Buildkite that have Splitbrain.
+# Runs a campaign in four shards on Buildkite agents that have Splitbrain installed.
 steps:
   - command: splitbrain campaign campaign.toml --shard auto --out "shards/$$BUILDKITE_PARALLEL_JOB"
     parallelism: 4
     artifact_paths: "shards/**/*"
-    # The merge has the verdict, and notices a shard that has not ended.
+    # The merge step reports the verdict and detects unfinished shards.
     soft_fail: true
   - wait
   - command:

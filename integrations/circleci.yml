@@ -1,4 +1,4 @@
-# A campaign in four shards on CircleCI. SPLITBRAIN_WHEEL is the path or address of the wheel.
+# Runs a campaign in four shards on CircleCI. SPLITBRAIN_WHEEL is the path or URL of the wheel.
 version: 2.1
 jobs:
   shards:
@@ -7,7 +7,7 @@ jobs:
     steps:
       - checkout
       - run: pip install "$SPLITBRAIN_WHEEL"
-      # The merge has the verdict, and notices a shard that has not ended.
+      # The merge step reports the verdict and detects unfinished shards.
       - run: splitbrain campaign campaign.toml --shard auto --out "shards/$CIRCLE_NODE_INDEX" || true
       - persist_to_workspace: { root: ., paths: [shards] }
   merge:

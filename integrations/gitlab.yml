@@ -1,5 +1,5 @@
-# Jobs for GitLab CI, to be included and extended: see docs/how-to/ci.md.
-# SPLITBRAIN_WHEEL is the path or address of the wheel.
+# GitLab CI job templates to include and extend. See docs/how-to/ci.md.
+# SPLITBRAIN_WHEEL is the path or URL of the wheel.
 
 .splitbrain:
   image: python:3
@@ -23,7 +23,7 @@
   parallel: 4
   script:
     - splitbrain campaign "$CAMPAIGN" --shard auto --out "runs/shards/$CI_NODE_INDEX"
-  # The merge has the verdict.
+  # The merge job reports the verdict.
   allow_failure:
     exit_codes: [1, 3]
 

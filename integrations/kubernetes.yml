@@ -1,5 +1,5 @@
-# A campaign as an indexed job. The volume has the static binary, campaign.toml and the programs.
-# Afterwards, wherever it is mounted: ./splitbrain merge shards/* --out merged
+# Runs a campaign as an indexed Job. Put the static binary, campaign.toml and the programs on the volume.
+# When the Job finishes, mount the volume and run: ./splitbrain merge shards/* --out merged
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -9,7 +9,7 @@ spec:
   completions: 8
   parallelism: 8
   backoffLimitPerIndex: 3
-  # A verdict is not worth another try; a pod that was killed goes on where it was.
+  # Do not retry a shard that reached a verdict or had bad input. A killed pod resumes where it stopped.
   podFailurePolicy:
     rules:
       - action: FailIndex

@@ -1,5 +1,5 @@
-# Splitbrain and some languages, for the processor of the machine that builds it:
-# x86-64 or ARM. From the top of the source (docs/how-to/install.md has the rest):
+# An image with Splitbrain and several language runtimes, for the host's architecture (x86-64 or
+# ARM). Build it from the repository root (see docs/how-to/install.md):
 #
 #   docker build -t splitbrain -f packaging/Dockerfile .
 
@@ -9,7 +9,7 @@ COPY . .
 RUN cargo build --release --locked -p harness --bin splitbrain
 
 FROM debian:trixie-slim
-# Debian's packages. For Java add default-jdk-headless.
+# Debian package names. For Java, add default-jdk-headless.
 ARG LANGUAGES="python3 nodejs golang-go ruby gcc libc6-dev"
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates $LANGUAGES \

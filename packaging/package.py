@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Packs a binary: package.py BINARY DIRECTORY [archive|wheel|deb]...
+"""Packages a binary. Usage: package.py BINARY DIRECTORY [archive|wheel|deb]...
 
-One for another processor than this machine's needs qemu-user and the binutils for it."""
+A binary for another architecture requires qemu-user and that architecture's binutils."""
 import base64
 import gzip
 import hashlib
@@ -16,8 +16,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 LICENCES = sorted(ROOT.glob("LICENSE-*"))
-SUMMARY = "Finds out whether a distributed program is right"
-# By the number in an ELF header.
+SUMMARY = "Jepsen-style test harness for distributed systems, with deterministic replay"
+# Keyed by e_machine in the ELF header.
 MACHINES = {62: "x86_64", 183: "aarch64"}
 DEBIAN_MACHINES = {"x86_64": "amd64", "aarch64": "arm64"}
 
@@ -37,7 +37,7 @@ def printed(binary, *args):
 
 
 def archive(binary, _version):
-    """Its name has no version, so that the latest release has one address."""
+    """Builds the tarball. Its name has no version, so the latest release has a stable URL."""
     path = binary.with_name(f"splitbrain-{machine_of(binary)}-linux.tar.gz")
     with tarfile.open(path, "w:gz") as packed:
         for file in [binary, *LICENCES]:
@@ -46,7 +46,7 @@ def archive(binary, _version):
 
 
 def wheel(binary, version):
-    """The binary is the only script of the wheel. It is static, so it fits every libc."""
+    """Builds a wheel whose only script is the binary. It is static, so it works with any libc."""
     systems = [f"manylinux_2_17_{machine_of(binary)}", f"musllinux_1_1_{machine_of(binary)}"]
     name = f"splitbrain-{version}"
     tags = "".join(f"Tag: py3-none-{system}\n" for system in systems)
@@ -74,7 +74,7 @@ def wheel(binary, version):
 
 
 def deb(binary, version):
-    """With the manual page and completions."""
+    """Builds the Debian package, including the man page and shell completions."""
     machine = DEBIAN_MACHINES[machine_of(binary)]
     files = {
         "DEBIAN/control": (

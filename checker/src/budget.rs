@@ -47,10 +47,10 @@ impl Exhausted {
     #[must_use]
     pub fn reason(self) -> &'static str {
         match self {
-            Self::Time => "the time was over (--timeout)",
-            Self::Memory => "the memory was used up (--memory)",
-            Self::Steps => "that would take a long search",
-            Self::Room => "more than 2048 operations are open at once",
+            Self::Time => "the time limit was reached (--timeout)",
+            Self::Memory => "the memory limit was reached (--memory)",
+            Self::Steps => "the search reached its step limit",
+            Self::Room => "more than 2048 operations are pending at once",
         }
     }
 }

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 pub enum EventKind {
     /// The operation is invoked.
     Invoke,
-    /// It completed, and certainly took effect.
+    /// The operation succeeded.
     Ok,
-    /// It completed, and certainly had no effect.
+    /// The operation failed and had no effect.
     Fail,
-    /// It is indeterminate: it may have taken effect, or may still.
+    /// The outcome is indeterminate: the operation may have taken effect, or may do so later.
     Info,
 }

@@ -41,10 +41,7 @@
 //! let judgement = ModelKind::Register.judge(&Settings::default(), &history, &Budget::AMPLE)?;
 //! let violation = &judgement.violations[0];
 //! assert_eq!(violation.kind, "stale-read");
-//! assert_eq!(
-//!     violation.summary,
-//!     "Process 0 read 1 (line 2), but 2 had replaced it before: process 0 read 2 (line 2)."
-//! );
+//! assert!(violation.summary.starts_with("Stale read: op 2 read 1"));
 //! for step in &violation.steps {
 //!     println!("- {step}");
 //! }

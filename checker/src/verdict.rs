@@ -4,8 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The verdict on a run, a check or a suite.
 ///
-/// Verdicts are ordered by severity, and merging takes the greatest: one violation makes the whole
-/// invalid; otherwise one undecided check makes it unknown.
+/// When verdicts are merged, `invalid` takes precedence over `unknown`, and `unknown` over `valid`.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
@@ -15,9 +14,9 @@ pub enum Verdict {
     /// Every check passed.
     #[default]
     Valid,
-    /// No violation was found, but something could not be decided.
+    /// No violation was found, but at least one check was inconclusive.
     Unknown,
-    /// There is at least one violation.
+    /// At least one violation was found.
     Invalid,
 }
 
@@ -28,7 +27,17 @@ impl Verdict {
         verdicts.into_iter().max().unwrap_or_default()
     }
 
-    /// The word used in reports and documents.
+    /// Returns the label in output for people: `PASS`, `UNKNOWN` or `FAIL`.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Valid => "PASS",
+            Self::Unknown => "UNKNOWN",
+            Self::Invalid => "FAIL",
+        }
+    }
+
+    /// Returns the value in JSON and CSV documents.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {

@@ -22,6 +22,12 @@ pub(crate) fn often(count: usize) -> String {
     }
 }
 
+/// "1 operation", "2 operations", for nouns with a regular plural.
+#[must_use]
+pub(crate) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 /// Natural order of names: `n2` before `n10`.
 #[must_use]
 pub(crate) fn natural_order(a: &str, b: &str) -> Ordering {
@@ -41,6 +47,14 @@ mod tests {
         assert_eq!(list(&["a"]), "a");
         assert_eq!(list(&["a", "b"]), "a and b");
         assert_eq!(list(&["a", "b", "c"]), "a, b and c");
+    }
+
+    #[test]
+    fn only_one_is_singular() {
+        assert_eq!(
+            [0, 1, 2].map(|n| counted(n, "add")),
+            ["0 adds", "1 add", "2 adds"]
+        );
     }
 
     #[test]

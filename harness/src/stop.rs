@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::run::display_text;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use workloads::RunOptions;
@@ -114,14 +115,19 @@ impl Cause {
     pub fn is_request(&self) -> bool {
         matches!(self, Self::Request(_))
     }
+
+    /// Returns the text that is recorded in the history.
+    pub(crate) fn as_str(&self) -> &str {
+        match self {
+            Self::Request(text) => text,
+            Self::Limit(text) | Self::Machine(text) => text,
+        }
+    }
 }
 
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Request(text) => f.write_str(text),
-            Self::Limit(text) | Self::Machine(text) => f.write_str(text),
-        }
+        f.write_str(&display_text(self.as_str()))
     }
 }
 
@@ -202,7 +208,7 @@ mod tests {
         let cause = stops.next().await;
         assert_eq!(
             cause.to_string(),
-            "it had had its time of 0 s (--wall-limit)"
+            "it exceeded the time limit of 0 s (--wall-limit)"
         );
         assert!(!cause.is_request());
     }

@@ -73,7 +73,7 @@ impl Instance {
         match Message::parse(line.trim_ascii()) {
             Ok(message) => self.on_message(&message),
             Err(_) if line.trim_ascii().is_empty() => {}
-            Err(e) => self.ctx.log(&format!("A line on stdin was ignored: {e}.")),
+            Err(e) => self.ctx.log(&format!("Ignored a line on stdin: {e}.")),
         }
         std::mem::take(&mut self.ctx.out)
     }
@@ -115,7 +115,7 @@ impl Instance {
         if self.ctx.node_ids.iter().any(|id| *id == message.src) {
             if let Err(failure) = self.node.peer(&mut self.ctx, message) {
                 let Message { kind, src, .. } = message;
-                let text = format!("A {kind} of {src} was ignored: {}", failure.text);
+                let text = format!("Ignored {kind} from {src}: {}", failure.text);
                 self.ctx.log(&text);
             }
         } else if let Err(failure) = self.node.handle(&mut self.ctx, message) {
@@ -256,7 +256,7 @@ mod tests {
         assert!(
             outputs
                 .stderr
-                .starts_with(b"A line on stdin was ignored: not JSON")
+                .starts_with(b"Ignored a line on stdin: not JSON")
         );
         assert!(instance.on_line(0, b"\n").stderr.is_empty());
         let refused = send(

@@ -149,10 +149,7 @@ pub fn write(
     let files: Vec<&Template> = language.files.iter().chain([&readme]).collect();
     let paths: Vec<PathBuf> = files.iter().map(|file| dir.join(file.path)).collect();
     if let Some(path) = paths.iter().find(|path| path.exists()) {
-        let message = format!(
-            "{} is there already, so nothing was written",
-            path.display()
-        );
+        let message = format!("{} already exists, so nothing was written", path.display());
         return Err(io::Error::new(io::ErrorKind::AlreadyExists, message));
     }
     for (file, path) in files.iter().zip(&paths) {
@@ -171,7 +168,7 @@ pub fn write(
 fn fill(text: &str, language: &Language, workload: &str, task: Task<'_>) -> String {
     let source = language.files[0].path;
     let build = language.build.map_or(String::new(), |command| {
-        format!("Build it after every change:\n\n    {command}\n\n")
+        format!("Rebuild it after every change:\n\n    {command}\n\n")
     });
     let mut filled = String::new();
     for line in text.lines() {

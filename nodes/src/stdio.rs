@@ -23,7 +23,7 @@ pub enum StdioError {
     #[error(transparent)]
     Unknown(#[from] UnknownNode),
     /// Storage, stdin or stdout failed.
-    #[error("the node cannot go on: {0}")]
+    #[error("the node stopped after an I/O error: {0}")]
     Io(#[from] io::Error),
 }
 

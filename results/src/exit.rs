@@ -62,19 +62,19 @@ impl Exit {
     #[must_use]
     pub fn meaning(self) -> &'static str {
         match self {
-            Self::Valid => "valid: every check passed",
-            Self::Invalid => "invalid: at least one violation",
+            Self::Valid => "PASS: every check passed",
+            Self::Invalid => "FAIL: at least one check found a violation",
             Self::Usage => "usage error",
-            Self::Unknown => "unknown: no violation found, but some check could not decide",
-            Self::NothingToRun => "nothing selected to run",
-            Self::BadData => "bad input data",
-            Self::NoInput => "no such input",
-            Self::Internal => "internal fault",
-            Self::CannotCreate => "cannot create output",
+            Self::Unknown => "UNKNOWN: no violation was found, but a check was inconclusive",
+            Self::NothingToRun => "nothing was selected to run",
+            Self::BadData => "invalid input data",
+            Self::NoInput => "input file not found",
+            Self::Internal => "internal error",
+            Self::CannotCreate => "cannot create an output file or directory",
             Self::Io => "I/O error",
-            Self::Config => "bad configuration",
-            Self::Interrupted => "interrupted, after writing what there is",
-            Self::Terminated => "terminated, after writing what there is",
+            Self::Config => "invalid configuration",
+            Self::Interrupted => "interrupted by SIGINT (partial results are saved)",
+            Self::Terminated => "terminated by SIGTERM (partial results are saved)",
         }
     }
 

@@ -18,6 +18,7 @@ pub mod outcome;
 pub mod quote;
 pub mod render;
 pub mod run_dir;
+pub mod seed;
 pub mod store;
 pub mod trace;
 

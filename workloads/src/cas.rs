@@ -54,8 +54,8 @@ impl Refusals {
         }
         let ((_, key, value), node) = (held, &op.invocation.node);
         let summary = format!(
-            "Wrong refusal on key {key}: {node} returned error 20 (key does not exist) for a cas, \
-             but the key held {value} before."
+            "Wrongly rejected CAS on key {key}: {node} returned error 20 (key does not exist), \
+             but the key already held {value}."
         );
         let anomaly = || Anomaly::new("refused-cas", summary);
         self.findings.add(|| anomaly().with_op(before).with_op(op));
@@ -68,8 +68,8 @@ impl Refusals {
         {
             let ((_, key, value), node) = (held, &cas.invocation.node);
             let summary = format!(
-                "Wrong refusal on key {key}: {node} returned error 22 for a cas from {value}, but \
-                 the key held {value} both before and after it."
+                "Wrongly rejected CAS on key {key}: {node} returned error 22 for a CAS from \
+                 {value}, but other operations observed {value} both before and after the CAS."
             );
             let (anomaly, ops) = (Anomaly::new("refused-cas", summary), [before, cas, op]);
             (self.findings).add(|| ops.into_iter().fold(anomaly, Anomaly::with_op));
@@ -112,7 +112,7 @@ impl Monitor for Refusals {
     fn finish(&mut self) -> CheckResult {
         std::mem::take(&mut self.findings).into_result(
             NAME,
-            "No cas was refused while its key held the expected value.",
+            "No CAS was refused while its key held the expected value.",
         )
     }
 }

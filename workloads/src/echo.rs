@@ -4,6 +4,7 @@ use checker::run::{Anomaly, CheckResult, Findings, Operation};
 use protocol::number;
 
 use crate::monitor::{Monitor, NewMonitor};
+use crate::words::counted;
 
 /// Its monitors, by their names in workload files.
 pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[("echo", |_| Box::<EchoMonitor>::default())];
@@ -34,7 +35,8 @@ impl Monitor for EchoMonitor {
         if !number::same(sent, answered) {
             self.mismatches.add(|| {
                 let node = &op.invocation.node;
-                let summary = format!("{node} was sent {sent} and answered {answered}.");
+                let summary =
+                    format!("Echo mismatch: {node} returned {answered}, expected {sent}.");
                 Anomaly::new("echo-mismatch", summary).with_op(op)
             });
         }
@@ -45,10 +47,13 @@ impl Monitor for EchoMonitor {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let otherwise = format!("All {} answers carry what was sent.", self.answers);
+        let otherwise = format!(
+            "Every response matched its request ({} checked).",
+            counted(self.answers, "response")
+        );
         std::mem::take(&mut self.mismatches)
             .into_result(Self::NAME, &otherwise)
-            .if_tested(self.answers, "no echo was answered")
+            .if_tested(self.answers, "no echo request succeeded")
             .with_figure("answers", self.answers)
     }
 }
@@ -94,7 +99,7 @@ mod tests {
         }
         assert_eq!(
             judge("\"a\"", "\"b\"").summary,
-            "n0 was sent \"a\" and answered \"b\"."
+            "Echo mismatch: n0 returned \"b\", expected \"a\"."
         );
     }
 }

@@ -54,6 +54,7 @@ mod unique_ids;
 mod values;
 pub mod variant;
 mod vector_kv;
+mod words;
 mod workload;
 pub mod workload_file;
 

@@ -45,9 +45,12 @@ impl Monitor for Rising {
         if let Some(floor) = floor.filter(|floor| !exceeds(op, floor)) {
             let [now, before] = [op, &floor].map(|op| {
                 let (node, line) = (&op.invocation.node, op.invocation.index + 1);
-                format!("{node} answered {} (line {line})", op.completion.value)
+                format!("op {line} on {node} returned {}", op.completion.value)
             });
-            let summary = format!("{now}, although {before} before that was asked for.");
+            let summary = format!(
+                "Timestamp did not increase: {now} after {before}. The two operations did not \
+                 overlap."
+            );
             let found = Anomaly::new("timestamp-regress", summary);
             self.findings.add(|| found.with_op(&floor).with_op(op));
         }
@@ -62,7 +65,10 @@ impl Monitor for Rising {
 
     fn finish(&mut self) -> CheckResult {
         std::mem::take(&mut self.findings)
-            .into_result(self.name(), "Timestamps rise in the order of real time.")
-            .if_tested(self.compared, "no timestamp was asked for after another")
+            .into_result(self.name(), "Timestamps increased in real-time order.")
+            .if_tested(
+                self.compared,
+                "no timestamp request started after another had completed",
+            )
     }
 }

@@ -15,76 +15,78 @@ use serde_json::{Map, Value};
 pub use consistency_models::ConsistencyModels;
 pub use range::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, MOST_SEEDS, OutOfRange};
 
-/// The options of one run. Names, meanings and defaults are those of Maelstrom where it has them.
+/// The options of one run. Options that also exist in Maelstrom have the same names, meanings and
+/// defaults.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RunOptions {
-    /// Which workload: one of `splitbrain list workloads`.
+    /// The workload to run. See `splitbrain list workloads`.
     pub workload: String,
     /// The file of a workload that is not built in. A run directory has it beside the plan.
     #[serde(skip)]
     pub workload_text: Option<std::sync::Arc<str>>,
-    /// How many nodes; they are called n0, n1, ...
+    /// Number of nodes. Nodes are named n0, n1, and so on.
     pub node_count: usize,
-    /// How many clients: a number, or `2n` for two per node.
+    /// Number of clients, such as 10, or `2n` for two per node.
     pub concurrency: Concurrency,
-    /// Operations per second over all clients; 0 means none.
+    /// Total operations per second across all clients. 0 disables client operations.
     pub rate: f64,
-    /// How long clients issue operations, in seconds.
+    /// Duration of the workload, in seconds.
     pub time_limit: f64,
-    /// Mean latency between nodes, in milliseconds. Without it a message takes up to 10 ms, drawn
-    /// anew for each, and messages of a link stay in order.
+    /// Mean latency between nodes, in milliseconds. By default, each message has a random latency
+    /// of up to 10 ms, and each link delivers messages in order.
     pub latency: Option<f64>,
-    /// How latencies are distributed around the mean that was given.
+    /// Distribution of latencies around the mean.
     pub latency_dist: LatencyDist,
     /// The faults to inject.
     pub nemesis: Vec<Fault>,
-    /// Mean time between the beginning or end of faults, in seconds.
+    /// Mean time between fault transitions (a fault starting or ending), in seconds.
     pub nemesis_interval: f64,
-    /// Which neighbours the broadcast workload gives to nodes.
+    /// The network topology that the broadcast workload sends to the nodes.
     pub topology: Topology,
-    /// The share of all operations that must succeed, even during faults: `total`, or a number from
-    /// 0 to 1. Replaces the workload's availability rule.
+    /// Fraction of all operations that must succeed, even during faults: `total`, or a number from
+    /// 0 to 1. Overrides the workload's availability rule.
     pub availability: Option<Availability>,
-    /// How many keys are in use at a time, where a workload has keys.
+    /// Number of keys in use at a time, for workloads that have keys.
     pub key_count: Option<usize>,
-    /// How often a key is written before a new one replaces it, in logs and transactions.
+    /// Maximum number of writes to each key in log and transaction workloads.
     pub max_writes_per_key: u32,
-    /// The most micro-operations in a transaction.
+    /// Maximum number of micro-operations per transaction.
     pub max_txn_length: u32,
-    /// The isolation levels that transactions must keep; without it, that of the workload.
+    /// The isolation levels that transactions must satisfy. Defaults to the workload's isolation
+    /// level.
     pub consistency_models: Option<ConsistencyModels>,
-    /// The probability that a message between nodes is lost.
+    /// Probability that a message between nodes is dropped.
     pub loss: f64,
-    /// The probability that a message between nodes arrives twice.
+    /// Probability that a message between nodes is delivered twice.
     pub duplicate: f64,
-    /// Whether nodes may use the services (lin-kv, seq-kv, lww-kv, lin-tso). If false, a message to
-    /// a service fails the check `protocol`.
+    /// Whether nodes may use the services (lin-kv, seq-kv, lww-kv, lin-tso). If false, sending a
+    /// message to a service fails the `protocol` check.
     pub services: bool,
-    /// The probability that a request to a service fails: it is refused or lost, or its outcome is
-    /// unknown.
+    /// Probability that a request to a service is rejected, dropped, or left with an indeterminate
+    /// outcome.
     pub service_failure: f64,
-    /// How long a client waits for an answer, in milliseconds.
+    /// Client request timeout, in milliseconds.
     pub timeout: u64,
-    /// How long a node may take to answer `init`, in milliseconds.
+    /// Timeout for a node's response to `init`, in milliseconds.
     pub init_timeout: u64,
-    /// The longest wait for nodes to agree before the last final reads, in seconds.
+    /// Maximum time to wait for the nodes to converge at the end of the run, in seconds.
     pub recovery: f64,
-    /// The most messages between nodes per operation that are accepted.
+    /// Maximum allowed number of inter-node messages per operation.
     pub max_msgs_per_op: Option<f64>,
-    /// The greatest median latency that is accepted, in milliseconds.
+    /// Maximum allowed median latency, in milliseconds.
     pub max_latency_median: Option<f64>,
-    /// The greatest latency that is accepted, in milliseconds.
+    /// Maximum allowed latency, in milliseconds.
     pub max_latency_max: Option<f64>,
-    /// Whether what Maelstrom would pass passes here too, and lines on stdout that are no messages
-    /// are only noted.
+    /// Accept everything that Maelstrom accepts, and report non-message lines on stdout as warnings
+    /// instead of failures.
     pub lenient: bool,
-    /// Threads run in an order drawn from the seed instead of the fair one, and give way at one in
-    /// so many of their system calls (virtual time only).
+    /// Replace fair thread scheduling with seeded random scheduling, which preempts a thread about
+    /// once every N system calls (virtual time only).
     pub explore: Option<u32>,
-    /// Whether the run ends as soon as a violation is certain.
+    /// Stop the run as soon as a violation is certain.
     pub stop_on_violation: bool,
-    /// Checks to skip: the workload's own, `progress`, `availability` or `side-channel`.
+    /// Checks to skip: `progress`, `availability`, `side-channel` or any workload-specific check.
     pub without: Vec<String>,
 }
 
@@ -190,8 +192,8 @@ impl FromStr for Concurrency {
         };
         match digits.parse() {
             Ok(0) | Err(_) => Err(format!(
-                "`{text}` is no number of clients: expected a number above 0 like 10, or 2n for \
-                 two per node"
+                "invalid number of clients `{text}`: expected a positive integer such as 10, or \
+                 2n for two per node"
             )),
             Ok(n) if per_node => Ok(Self::PerNode(n)),
             Ok(n) => Ok(Self::Total(n)),
@@ -212,7 +214,7 @@ impl JsonSchema for Concurrency {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "description": "A number of clients, or `2n` for two per node.",
+            "description": "Number of clients, such as 10, or `2n` for two per node.",
             "anyOf": [
                 {"type": "integer", "minimum": 1},
                 {"type": "string", "pattern": "^[1-9][0-9]*n?$"},
@@ -244,7 +246,7 @@ impl FromStr for Availability {
         match share {
             Some(share) if (0.0..=1.0).contains(&share) => Ok(Self(share)),
             _ => Err(format!(
-                "`{text}` is no share: expected `total` or a number from 0 to 1"
+                "invalid availability `{text}`: expected `total` or a number from 0 to 1"
             )),
         }
     }
@@ -263,7 +265,7 @@ impl JsonSchema for Availability {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "description": "The share of operations that must succeed.",
+            "description": "Fraction of operations that must succeed.",
             "anyOf": [{"const": "total"}, {"type": "number", "minimum": 0, "maximum": 1}],
         })
     }
@@ -335,57 +337,57 @@ macro_rules! words {
 }
 
 words! {
-    /// What the nemesis can do.
+    /// A fault that the nemesis can inject.
     Fault, "fault",
-    /// Nodes are separated into groups that do not hear each other.
+    /// Splits the nodes into groups that cannot reach each other.
     Partition = "partition",
-    /// Some links lose everything in one direction.
+    /// Drops all messages in one direction on some links.
     Oneway = "oneway",
-    /// Links lose a share of their messages.
+    /// Drops a fraction of the messages.
     Loss = "loss",
-    /// Links deliver a share of their messages twice.
+    /// Delivers a fraction of the messages twice.
     Duplicate = "duplicate",
-    /// Links hold back a share of their messages so that later ones overtake them.
+    /// Delays a fraction of the messages so that later messages overtake them.
     Reorder = "reorder",
-    /// Links are slow.
+    /// Adds latency to links.
     Delay = "delay",
-    /// A node is killed with SIGKILL and started again later.
+    /// Kills a node with SIGKILL and restarts it later.
     Kill = "kill",
-    /// A node is stopped and continued later.
+    /// Suspends a node and resumes it later.
     Pause = "pause",
-    /// A node's wall clock jumps, or its clocks go too fast or too slow (virtual time only).
+    /// Shifts a node's wall clock or makes its clocks run fast or slow (virtual time only).
     Skew = "skew",
-    /// One node is cut off from all others, for the middle half of the run.
+    /// Isolates one node from all others during the middle half of the run.
     Isolate = "isolate",
 }
 
 words! {
-    /// How latencies are distributed.
+    /// The distribution of message latencies.
     LatencyDist, "latency distribution",
-    /// Always the mean.
+    /// Every message has the mean latency.
     Constant = "constant",
-    /// Equally likely between 0 and twice the mean.
+    /// Uniform distribution between 0 and twice the mean.
     Uniform = "uniform",
-    /// Exponential with the mean.
+    /// Exponential distribution with the given mean.
     Exponential = "exponential",
 }
 
 words! {
-    /// Which nodes are neighbours.
+    /// The topology that determines each node's neighbors.
     Topology, "topology",
-    /// A square grid: up to four neighbours.
+    /// A square grid, with up to four neighbors per node.
     Grid = "grid",
-    /// A line: up to two neighbours.
+    /// A line, with up to two neighbors per node.
     Line = "line",
-    /// Every node knows every other.
+    /// A fully connected network.
     Total = "total",
-    /// A tree with two children a node.
+    /// A tree with two children per node.
     Tree = "tree",
-    /// The same as `tree`.
+    /// Alias for `tree`.
     Tree2 = "tree2",
-    /// A tree with three children a node.
+    /// A tree with three children per node.
     Tree3 = "tree3",
-    /// A tree with four children a node.
+    /// A tree with four children per node.
     Tree4 = "tree4",
 }
 

@@ -25,7 +25,8 @@ pub struct ProblemDef {
     pub judge: Judge,
     /// What it means.
     pub doc: &'static str,
-    /// What a student can do about it.
+    /// How to fix it. This text is recorded in journals, so changing it changes journal hashes.
+    /// Pass it through `display_text` before showing it.
     pub hint: &'static str,
 }
 
@@ -56,31 +57,32 @@ macro_rules! problems {
 
 problems! {
     NotJson = "not-json", Protocol,
-        "A line on stdout is not JSON.",
+        "A line on stdout is not valid JSON.",
         "Only messages may go to stdout. Print logs to stderr.";
     NotUtf8 = "not-utf8", Protocol,
         "A line on stdout is not valid UTF-8.",
         "Write text, encoded as UTF-8; binary data can be sent as base64 in a string.";
     BadEnvelope = "bad-envelope", Protocol,
-        "A line on stdout is JSON, but not a message.",
+        "A line on stdout is valid JSON but is not a message.",
         "A message is an object with the strings src and dest and the object body.";
     LineTooLong = "line-too-long", Protocol,
-        "A line on stdout is longer than the limit and was dropped.",
+        "A line on stdout exceeded the length limit and was dropped.",
         "Send what changed instead of everything, or split it over several messages.";
     HalfLine = "half-line", Protocol,
-        "The node ended in the middle of a line.",
+        "The node exited in the middle of writing a line.",
         "Write each message with its newline in one go, and flush before exiting.";
     UnknownSource = "unknown-source", Protocol,
-        "A message says that it comes from somebody who does not exist.",
+        "A message has an unknown sender in src.",
         "src is the node's own id: the node_id of init, not a fixed name.";
     ForeignSource = "foreign-source", Note,
-        "A message says that it comes from somebody else; that is right only for a request of a client that is passed on.",
+        "A message's src is not the node that sent it. A node may use a different src only \
+         when it forwards a client request.",
         "";
     UnknownDestination = "unknown-destination", Protocol,
-        "A message is addressed to nobody in this run.",
+        "A message has an unknown recipient in dest.",
         "Answer to the src of the request; send to peers by the ids in node_ids of init.";
     ForbiddenService = "forbidden-service", Protocol,
-        "A message is addressed to a service, but the task allows no services.",
+        "A message is addressed to a service, but this run does not allow services.",
         "Keep the state in the nodes, and send messages only to clients and to the node_ids of init.";
     MissingInReplyTo = "missing-in-reply-to", Protocol,
         "A message to a client has no in_reply_to.",
@@ -89,58 +91,65 @@ problems! {
         "in_reply_to is not a number.",
         "in_reply_to is the request's msg_id as a number: 3, not \"3\".";
     ReplyToNobody = "reply-to-nobody", Protocol,
-        "A client got an answer to a request that it never sent.",
+        "A client received a response to a request that it never sent.",
         "in_reply_to must be the msg_id of the request that is answered, and dest its src.";
     MalformedReply = "malformed-reply", Protocol,
-        "An answer lacks a field, has one of the wrong type, or is of the wrong type itself.",
+        "A response has the wrong message type, a missing field, or a field of the wrong type.",
         "Compare the answer with the one expected, field by field.";
     MessageStorm = "message-storm", Protocol,
-        "Nodes send messages that multiply or never come to an end, or write tens of thousands of lines within a second and thousands for each operation. In virtual time the run ends there.",
+        "Traffic between nodes keeps growing, never dies down, or is extremely heavy (tens of \
+         thousands of messages per second and thousands per operation). In virtual time, a message \
+         storm stops the run.",
         "The usual cause: what comes in is sent on to everybody, also what was seen already. Remember what you have seen, send on only what is new, and do not answer an answer.";
     NeedlessMessages = "needless-messages", Note,
-        "Nodes send each other far more messages than operations need, without a pause. That is no mistake here, but a network of many nodes does not bear it.",
+        "The nodes continuously send far more messages than the operations require. The extra \
+         traffic is not a failure, but it would not scale to a large cluster.",
         "Send on only what is new, and let some time pass before a message that answers an answer.";
     LateReply = "late-reply", Note,
-        "An answer came after the client had given up.",
+        "A response arrived after the client had timed out.",
         "";
     SecondReply = "second-reply", Note,
-        "A request was answered more than once.",
+        "A request received more than one response.",
         "";
     NullForList = "null-for-list", Note,
-        "An answer says null where a list belongs, as Go writes a slice to which nothing was added. It counts as an empty list, as in Maelstrom; stricter clients refuse it.",
+        "A response contains null instead of a list, which is how Go encodes a nil slice. \
+         Splitbrain and Maelstrom treat null as an empty list, but stricter clients reject it.",
         "Begin with an empty list: in Go, list := []int{}.";
     DecimalNumber = "decimal-number", Note,
-        "An answer writes a whole number with a decimal point: 3.0. It counts as 3; Maelstrom and stricter clients refuse it.",
+        "A response contains an integer with a decimal point, such as 3.0. Splitbrain treats 3.0 \
+         as 3, but Maelstrom and stricter clients reject it.",
         "Keep whole numbers in a type for whole numbers, not in a double.";
     LeftOutField = "left-out-field", Note,
-        "An answer leaves out a list, a number or a truth value. It counts as empty, 0 or false; Maelstrom and stricter clients refuse it.",
+        "A response omits a list, number or boolean field. Splitbrain treats the missing field as \
+         [], 0 or false, but Maelstrom and stricter clients reject the response.",
         "Write the field also when it is empty: in Go, without omitempty.";
     ByteOrderMark = "byte-order-mark", Note,
-        "A line on stdout begins with a byte order mark, which was skipped.",
+        "A line on stdout starts with a byte order mark, which was ignored.",
         "Write UTF-8 without it; in C#, new UTF8Encoding(false).";
     StdoutLog = "stdout-log", Note,
-        "A line on stdout is no message and was skipped (--lenient).",
+        "A line on stdout was ignored because it is not a message (--lenient).",
         "Print logs to stderr.";
     NotReading = "not-reading", Note,
-        "The node does not read its stdin fast enough; messages to it were dropped.",
+        "The node did not read its stdin fast enough, so messages to it were dropped.",
         "Read stdin in a loop of its own and do not block while handling a message.";
     StartFailed = "start-failed", Crash,
         "The program could not be started.",
         "";
     Exited = "exited", Crash,
-        "The node ended although nobody had asked it to.",
+        "The node exited unexpectedly.",
         "Look at the last lines of its stderr below.";
     NoInitOk = "no-init-ok", Progress,
-        "The node did not answer init in time.",
+        "The node did not respond to init in time.",
         "The usual cause is output that is not flushed.";
     NoSetupOk = "no-setup-ok", Progress,
-        "The node did not answer the workload's set-up request (such as topology) in time.",
+        "The node did not respond in time to the workload's setup request, such as topology.",
         "Answer it like any request: type with _ok, and in_reply_to.";
     EndlessLoop = "endless-loop", Progress,
-        "The node computes for longer than the timeout without responding, while a request waits. In virtual time the run ends there.",
+        "The node kept computing for longer than the timeout without responding to a pending \
+         request. In virtual time, an endless loop stops the run.",
         "Look for a loop whose condition never changes, beginning at what the message leads to. If it needs that long, allow it with --cpu-limit S.";
     InitRefused = "init-refused", Progress,
-        "The node answered init, but not with init_ok.",
+        "The node responded to init with something other than init_ok.",
         "Answer {\"type\":\"init_ok\",\"in_reply_to\":...} with the msg_id of the init.";
 }
 

@@ -42,7 +42,10 @@ impl fmt::Display for Seed {
 
 /// A text that is no seed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no seed: expected a number, 0x and hexadecimal digits, or a git hash")]
+#[error(
+    "invalid seed `{0}`: expected a decimal number, a hexadecimal number starting with 0x, or a \
+     full 40-digit git hash"
+)]
 pub struct BadSeed(String);
 
 impl FromStr for Seed {

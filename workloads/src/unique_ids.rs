@@ -46,9 +46,9 @@ impl UniqueMonitor {
         self.duplicates.add(|| {
             let (node, value) = (&op.invocation.node, &op.completion.value);
             let summary = format!(
-                "{value} was returned twice: {node} did in line {}, and {first_node} had in line {}.",
-                op.invocation.index + 1,
-                first.op + 1
+                "Duplicate ID: op {} on {first_node} and op {} on {node} both returned {value}.",
+                first.op + 1,
+                op.invocation.index + 1
             );
             let mut anomaly = Anomaly::new("duplicate-id", summary);
             anomaly.ops.push(first.op);
@@ -85,10 +85,10 @@ impl Monitor for UniqueMonitor {
 
     fn finish(&mut self) -> CheckResult {
         let duplicates = self.duplicates.count();
-        let otherwise = format!("All {} returned values are different.", self.acknowledged);
+        let otherwise = format!("Every ID was unique ({} checked).", self.acknowledged);
         std::mem::take(&mut self.duplicates)
             .into_result(Self::NAME, &otherwise)
-            .if_tested(self.acknowledged, "nothing was returned")
+            .if_tested(self.acknowledged, "no ID was returned")
             .with_figure("acknowledged", self.acknowledged)
             .with_figure("duplicates", duplicates)
     }
@@ -127,7 +127,7 @@ mod tests {
     fn different_values_of_any_type_pass() {
         let answers = [("n0", "1"), ("n1", "\"1\""), ("n0", "[1]"), ("n1", "1.5")];
         let result = judge(&answers);
-        assert_eq!(result.summary, "All 4 returned values are different.");
+        assert_eq!(result.summary, "Every ID was unique (4 checked).");
     }
 
     #[test]
@@ -139,7 +139,7 @@ mod tests {
         assert_eq!(result.anomalies[0].nodes, ["n0", "n2"]);
         assert_eq!(
             result.anomalies[0].summary,
-            "7.0 was returned twice: n2 did in line 5, and n0 had in line 1."
+            "Duplicate ID: op 1 on n0 and op 5 on n2 both returned 7.0."
         );
         assert_eq!(result.figures["duplicates"], 2);
     }

@@ -45,13 +45,13 @@ macro_rules! variants {
 
 variants! {
     RefuseRequests "refuse-requests" false
-        "Refuses three of four updates (of all requests, if the task has no updates).",
+        "Refuses three out of four updates (or requests, if the task has no updates).",
     DropUpdates "drop-updates" false
         "Acknowledges every third update without applying it.",
     DropPeerMessages "drop-peer-messages" false
         "The last node drops every message that it sends to a peer.",
     StaleReads "stale-reads" false
-        "Answers a repeated read with the old response.",
+        "Returns the previous result when a read is repeated.",
     ForgetOnRestart "forget-on-restart" false
         "Starts in an empty directory after every restart.",
     SingleNode "single-node" false
@@ -59,15 +59,15 @@ variants! {
     UseService "use-service" false
         "Shares one copy of the state through the `lin-kv` service, without peer messages.",
     SlowPeerMessages "slow-peer-messages" true
-        "Delays every message to a peer.",
+        "Delays every message between nodes.",
     BatchPeerMessages "batch-peer-messages" true
-        "Collects messages to peers and sends them at intervals.",
+        "Buffers messages to peers and sends them in periodic batches.",
     SlowResponses "slow-responses" true
-        "Delays every response to a client, within the timeout.",
+        "Delays every response to a client, but not beyond the timeout.",
     SlowStart "slow-start" true
-        "Starts late, within the timeout of `init`.",
+        "Starts late, but within the `init` timeout.",
     DuplicatePeerMessages "duplicate-peer-messages" true
-        "Sends every message to a peer twice.",
+        "Duplicates every message between nodes.",
     ExtraFields "extra-fields" true
         "Adds an unknown field to every message to a client or a peer.",
 }
@@ -89,7 +89,7 @@ impl FromStr for Variant {
 /// The `[variant.NAME]` tables of a file, by the name of a variant or a bug.
 pub type VariantTables = BTreeMap<String, VariantTable>;
 
-/// The task's position on one variant or bug.
+/// Task-specific settings for one variant or bug.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct VariantTable {
     /// The reason why this broken variant may keep every point.
@@ -142,7 +142,10 @@ pub(crate) fn read(
             at.error(wrong_key, error);
         }
         if table.exception().is_some_and(|text| text.trim().is_empty()) {
-            at.error(key, "the reason is empty: say why the task is an exception");
+            at.error(
+                key,
+                "the reason is empty: explain why this task is an exception",
+            );
         }
         for id in table
             .items

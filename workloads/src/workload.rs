@@ -240,7 +240,7 @@ impl Guaranteed {
     }
 }
 
-/// A bug that the reference program has when it is started with `--bug NAME`.
+/// A bug that `--bug NAME` injects into the reference node.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct Bug {
     /// The name of the workload, and of its reference node.
@@ -249,18 +249,18 @@ pub struct Bug {
     /// Its own name.
     #[serde(skip)]
     pub name: &'static str,
-    /// What is wrong, in a sentence.
+    /// A one-sentence description of the bug.
     #[serde(default)]
     pub doc: String,
-    /// The check that it must fail.
+    /// The check that must fail with this bug.
     pub fails: Option<String>,
-    /// The types of anomalies that may expose it.
+    /// The anomaly types that can expose the bug.
     #[serde(default)]
     pub anomalies: Vec<String>,
-    /// The faults that a run needs, together, to expose it.
+    /// The faults that must all be enabled to expose the bug.
     #[serde(default)]
     pub nemesis: Vec<Fault>,
-    /// Minimum number of nodes in such a run.
+    /// The minimum number of nodes needed to expose the bug.
     #[serde(default = "number::<1, usize>")]
     pub node_count: usize,
 }

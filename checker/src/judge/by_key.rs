@@ -97,7 +97,11 @@ pub(super) fn parse_into<O: Object>(
     taken.map_err(|what| UnsupportedOp {
         line: recorded.call_line,
         what: match &*history.functions[usize::from(recorded.function)] {
-            "txn" => "transactions (`txn`) cannot be judged yet".to_owned(),
+            "txn" => {
+                "this model does not support transactions (`txn`). Use `--model list-append` or \
+                 `--model rw-register`"
+                    .to_owned()
+            }
             _ => what,
         },
     })

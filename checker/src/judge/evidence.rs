@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashSet;
 
-use super::explainer::{Explainer, capital};
+use super::explainer::Explainer;
 use super::is_linearizable::is_linearizable;
 use super::minimize::{WindowOf, without_unrelated};
 use super::object::{Object, OpOf};
@@ -43,7 +43,10 @@ impl<'a, O: Object> Evidence<'a, O> {
                 return self.aborted_read(reader, writer, did);
             }
             // A failed write that began after the read had ended is not the source of the value.
-            steps = vec!["No operation that began before it ended has that value.".to_owned()];
+            let writer = self.history.cite(writer);
+            steps = vec![format!(
+                "The value appears in {writer}, but that operation started later and failed."
+            )];
         }
         let mut concerned = witness.ops.clone();
         concerned.sort_unstable_by_key(|op| self.explainer.op(*op).call);
@@ -58,6 +61,7 @@ impl<'a, O: Object> Evidence<'a, O> {
             ops: self.numbered(&concerned),
             proof: self.numbered(&proof),
         }
+        .labeled(self.history)
     }
 
     /// Recorded operations that are not linearizable by themselves.
@@ -117,7 +121,7 @@ impl<'a, O: Object> Evidence<'a, O> {
 
     /// An aborted read: the value was written by an operation that failed.
     fn aborted_read(&self, op: u32, writer: u32, did: &OpOf<O>) -> Violation {
-        let recorded = &self.history.ops[writer as usize];
+        let failed = self.history.cite(writer);
         let did = self.object.did(did, &self.history.values);
         let mut ops = vec![writer, self.part.numbers[op as usize]];
         ops.sort_unstable();
@@ -126,60 +130,52 @@ impl<'a, O: Object> Evidence<'a, O> {
             element: self.part.element,
             kind: "aborted-read",
             summary: format!(
-                "{}, which comes from an operation that failed.",
-                self.explainer.sentence(op)
+                "{}, but that result depends on a failed operation ({failed}, which {did}).",
+                self.explainer.describe(op)
             ),
-            steps: vec![
-                format!("{}.", capital(&self.explainer.describe_as(writer, &did))),
-                format!(
-                    "In line {} it was told that this failed: it did not happen, and must not be \
-                     seen. If it may have happened, the answer has to be `info`.",
-                    recorded.ret_line
-                ),
-            ],
+            steps: vec![format!(
+                "A failed operation must have no effect. If {failed} may have taken effect, it \
+                 must be reported as indeterminate (`info`)."
+            )],
             proof: ops.clone(),
             ops,
         }
+        .labeled(self.history)
     }
 
     /// The violation that a search found: an operation that fits no order of those in the window.
     pub(super) fn stuck(&self, stuck: u32, window: &WindowOf<O>) -> Violation {
         let mut steps = Vec::new();
         let noun = self.object.noun();
-        let line = window
-            .ops
-            .first()
-            .map(|op| self.explainer.recorded(*op).call_line);
+        let count = window.ops.len();
+        if count > 1 {
+            steps.push(format!(
+                "No valid ordering of these {count} operations is consistent with real time."
+            ));
+        }
         if window.starts.is_empty() {
             let initial = self.object.model().initial();
             let held = self.object.state(&initial, &self.history.values);
-            steps.extend(held.map(|held| format!("Before everything the {noun} {held}.")));
-        } else if let Some(line) = line {
+            steps.extend(held.map(|held| format!("Initially, the {noun} {held}.")));
+        } else if let Some(first) = window.ops.first() {
             steps.push(format!(
-                "What happened before line {line} does not matter: the {noun} may have been in \
-                 any state then."
+                "This holds regardless of the {noun}'s state before {}.",
+                self.explainer.name(*first)
             ));
         }
-        let count = window.ops.len();
-        steps.push(match count {
-            1 => "No order of the operations makes that possible.".to_owned(),
-            _ => format!(
-                "All orders of these {count} operations were tried that keep what was done before \
-                 another one began: none gives these answers."
-            ),
-        });
         Violation {
             key: self.part.key,
             element: self.part.element,
             kind: "no-order",
             summary: format!(
-                "{}: that fits no order of the operations.",
-                self.explainer.sentence(stuck)
+                "{}, which no ordering of the operations can explain.",
+                self.explainer.describe(stuck)
             ),
             steps,
             ops: self.numbered(&[stuck]),
             proof: self.numbered(&window.ops),
         }
+        .labeled(self.history)
     }
 
     /// The state of knowledge when the budget was used up.

@@ -53,60 +53,91 @@ impl<'a, O> Explainer<'a, O> {
         &self.history.ops[self.part.numbers[op as usize] as usize]
     }
 
-    /// `process 3 read 5 (line 7)`.
+    /// `op 7`.
+    #[must_use]
+    pub fn name(&self, op: u32) -> String {
+        self.history.cite(self.part.numbers[op as usize])
+    }
+
+    /// `process 3`, for anomalies that are about a process.
+    pub(super) fn process(&self, op: u32) -> String {
+        let process = self
+            .history
+            .processes
+            .get(self.recorded(op).process as usize);
+        let process = process.map(|process| self.show(*process));
+        format!("process {}", process.unwrap_or_default())
+    }
+
+    /// `op 7 read 5 on n1`.
     #[must_use]
     pub fn describe(&self, op: u32) -> String {
         let (timed, number) = (self.op(op), self.part.numbers[op as usize]);
-        let did = (self.did)(&timed.op);
-        let perhaps = if timed.is_indeterminate() {
-            ", perhaps"
-        } else {
-            ""
-        };
-        self.describe_as(number, &format!("{did}{perhaps}"))
+        let clause = self.history.describe(number, &(self.did)(&timed.op));
+        match timed.is_indeterminate() {
+            true => format!("{clause} (indeterminate)"),
+            false => clause,
+        }
     }
 
-    /// The same with other words for an operation of the history.
-    pub(super) fn describe_as(&self, number: u32, did: &str) -> String {
-        let process = self.history.ops[number as usize].process;
-        let process = self.history.processes.get(process as usize);
-        let process = process.map(|process| self.show(*process));
-        let process = process.unwrap_or_default();
-        format!("process {process} {did} ({})", self.history.place(number))
+    /// `op 7 read 5 and op 9 read 6`.
+    pub(super) fn describe_all(&self, ops: &[u32]) -> String {
+        let clauses: Vec<String> = ops.iter().map(|op| self.describe(*op)).collect();
+        crate::words::listed(&clauses)
     }
 
-    /// `Process 3 read 5 (line 7)`.
+    /// `Op 7 read 5 on n1`.
     #[must_use]
     pub fn sentence(&self, op: u32) -> String {
         capital(&self.describe(op))
     }
 
-    /// States that one operation returned before the other was called.
-    #[must_use]
-    pub fn before(&self, first: u32, second: u32) -> String {
-        let ret_line = self.recorded(first).ret_line;
-        format!(
-            "{} and was done in line {ret_line}, before {} began.",
-            self.sentence(first),
-            self.describe(second)
-        )
+    /// Returns a sentence for each operation except the given ones, in the order of invocation.
+    pub(super) fn sentences(&self, ops: &[u32], except: &[u32]) -> Vec<String> {
+        let ops = self.by_call(ops).into_iter();
+        let ops = ops.filter(|op| !except.contains(op));
+        ops.map(|op| format!("{}.", self.sentence(op))).collect()
     }
 
-    /// States in which line an operation was called.
+    /// Returns the distinct operations in the order of invocation.
+    pub(super) fn by_call(&self, ops: &[u32]) -> Vec<u32> {
+        let mut ops = ops.to_vec();
+        ops.sort_unstable_by_key(|op| (self.op(*op).call, *op));
+        ops.dedup();
+        ops
+    }
+
+    /// `Op 5 completed before op 7 started.`
     #[must_use]
-    pub fn began(&self, op: u32) -> String {
-        format!("That began in line {}", self.recorded(op).call_line)
+    pub fn before(&self, first: u32, second: u32) -> String {
+        let (first, second) = (capital(&self.name(first)), self.name(second));
+        format!("{first} completed before {second} started.")
+    }
+
+    /// `Op 5 wrote 1 and completed before op 7 started.`
+    #[must_use]
+    pub fn did_before(&self, first: u32, second: u32) -> String {
+        let (first, second) = (self.sentence(first), self.name(second));
+        format!("{first} and completed before {second} started.")
+    }
+
+    /// Describes operations in the order of invocation, and notes which precede the next one.
+    pub(super) fn sequence(&self, ops: &[u32]) -> Vec<String> {
+        let ops = self.by_call(ops);
+        let sentence = |(at, op): (usize, &u32)| match ops.get(at + 1) {
+            Some(next) if self.op(*op).precedes(self.op(*next)) => self.did_before(*op, *next),
+            _ => format!("{}.", self.sentence(*op)),
+        };
+        ops.iter().enumerate().map(sentence).collect()
     }
 
     /// States that these operations contradict each other.
     #[must_use]
-    pub fn together(&self, descriptions: &[String]) -> String {
-        match descriptions {
-            [only] => format!("{}: that cannot be.", capital(only)),
-            _ => format!(
-                "{}: that cannot all be.",
-                capital(&crate::words::listed(descriptions))
-            ),
+    pub fn together(&self, ops: &[u32]) -> String {
+        let all = self.describe_all(ops);
+        match ops {
+            [_] => format!("{all}, which is impossible."),
+            _ => format!("{all}, but these results contradict each other."),
         }
     }
 }

@@ -8,7 +8,6 @@ use crate::EventKind;
 use crate::levels::{Isolation, Level};
 use crate::recorded::{History, Val};
 use crate::search::Budget;
-use crate::words::listed;
 
 /// Maximum number of steps to find out whether copies have converged, which is asked again and
 /// again.
@@ -61,8 +60,10 @@ impl Guarantee {
         }
         let known: Vec<String> = known.iter().map(|level| level.word().to_owned()).collect();
         let (model, level) = (self.model.word(), self.level.word());
-        let known = listed(&known);
-        Err(format!("a {model} is judged as {known}, not as {level}"))
+        let known = known.join(", ");
+        Err(format!(
+            "the {model} model does not support {level} (supported: {known})"
+        ))
     }
 
     /// Judges a history. One in which no operation succeeded is never valid.
@@ -113,7 +114,7 @@ impl Guarantee {
             }
             (model, level) => {
                 let doubt = format!(
-                    "{} histories are not judged as {}.",
+                    "The {} model does not support the consistency level {}.",
                     model.word(),
                     level.word()
                 );

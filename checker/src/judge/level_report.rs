@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::explainer::capital;
 use super::model_kind::Settings;
 use super::objects::FailedCas;
 use super::outcome::{Judgement, UnsupportedOp, Violation};
@@ -56,8 +57,8 @@ impl LevelReport {
             let why = unknown.or(self.unknown.as_ref());
             let why = why.map_or_else(String::new, |why| format!(": {why}"));
             format!(
-                "It is not known whether the history is {}{why}.",
-                level.word()
+                "Could not determine whether the history is {}{why}.",
+                level.adjective()
             )
         };
         let doubt = (holds.is_none() && linearizable.judged > 0).then(doubt);
@@ -99,7 +100,8 @@ pub fn level_report(
     if settings.failed_cas == FailedCas::FoundAnother && accesses.have_failed_cas {
         return Ok(LevelReport {
             unknown: Some(
-                "the levels know nothing of a failed cas that found another value".to_owned(),
+                "weaker consistency levels cannot be checked with --failed-cas-found-another"
+                    .to_owned(),
             ),
             ..LevelReport::default()
         });
@@ -165,12 +167,21 @@ fn violation(
     ops: &[SessionOp<Val>],
     witness: &Witness<Val>,
 ) -> Violation {
-    let name = |op: u32| describe(history, numbers[op as usize], &ops[op as usize].timed);
+    // A single key is named once, in the label.
+    let mut keys = witness
+        .ops
+        .iter()
+        .map(|op| history.ops[numbers[*op as usize] as usize].key);
+    let key = keys.next().filter(|first| keys.all(|key| key == *first));
+    let name = |op: u32| history.cite(numbers[op as usize]);
+    let clause = |op: u32| {
+        let (number, timed) = (numbers[op as usize], &ops[op as usize].timed);
+        describe(history, number, timed, key.is_none())
+    };
     let steps = witness.steps.iter();
-    let mut steps: Vec<String> = steps
-        .map(|step| super::explainer::capital(&step.sentence(name)))
-        .collect();
+    let mut steps: Vec<String> = steps.map(|step| step.sentence(name, clause)).collect();
     let summary = steps.pop().unwrap_or_default();
+    let steps = steps.iter().map(|step| capital(step)).collect();
     // They are sorted by their calls.
     let at = |call: u32| ops.binary_search_by_key(&call, |op| op.timed.call).ok();
     let in_proof = |op: &SessionOp<Val>| Some(numbers[at(op.timed.call)?]);
@@ -191,6 +202,7 @@ fn violation(
         proof: sorted(proof.chain(concerned.iter().copied()).collect()),
         ops: concerned,
     }
+    .labeled_on(key.unwrap_or(Val::NULL), history)
 }
 
 fn unknown_reason(level: Level, why: Why) -> String {
@@ -199,24 +211,22 @@ fn unknown_reason(level: Level, why: Why) -> String {
             format!("{} (--level {})", Exhausted::Steps.reason(), level.word())
         }
         Why::Exhausted(lacking) => lacking.reason().to_owned(),
-        Why::NotShown => "no reads after the last writes would show it".to_owned(),
-        Why::NoRule => "it is not known for a history like this".to_owned(),
+        Why::NotShown => "there are not enough reads after the last writes".to_owned(),
+        Why::NoRule => "the checker cannot decide this kind of history".to_owned(),
     }
 }
 
 fn not_unique(history: &History, numbers: &[u32], repeated: &NotUnique<Val>) -> String {
-    let lines = repeated.ops.iter().flatten();
-    let lines = lines.map(|op| {
-        history.ops[numbers[*op as usize] as usize]
-            .call_line
-            .to_string()
-    });
-    let lines: Vec<String> = lines.collect();
+    let ops = repeated.ops.iter().flatten();
+    let ops: Vec<String> = ops.map(|op| history.cite(numbers[*op as usize])).collect();
+    let problem = match ops.len() {
+        1 => "is the initial value and was also written",
+        _ => "was written more than once",
+    };
     format!(
-        "reads do not tell which write they saw: {} was written more than once, or was there \
-         before (lines {})",
+        "reads cannot be matched to writes, because {} {problem} ({})",
         history.values.show(repeated.value),
-        lines.join(" and ")
+        ops.join(" and ")
     )
 }
 

@@ -24,6 +24,7 @@ mod evidence;
 mod explainer;
 mod guarantee;
 mod is_linearizable;
+mod label;
 mod level_report;
 mod minimize;
 mod model_kind;

@@ -51,7 +51,7 @@ pub enum ModelKind {
     LwwRegister,
     /// A text with put, append and get.
     Text,
-    /// A queue with two ends.
+    /// A double-ended queue.
     Deque,
     /// A mutex that its holder can acquire again.
     ReentrantMutex,
@@ -141,43 +141,49 @@ impl ModelKind {
 
     fn about(self) -> (&'static str, &'static str) {
         match self {
-            Self::Register => (
-                "register",
-                "A register that is read and written; one for each key",
+            Self::Register => ("register", "A read/write register for each key"),
+            Self::CasRegister => (
+                "cas-register",
+                "A register with read, write and compare-and-set",
             ),
-            Self::CasRegister => ("cas-register", "A register with compare-and-set as well"),
-            Self::Kv => ("kv", "Many registers, by key"),
-            Self::Counter => ("counter", "A number that is added to and read"),
-            Self::GSet => ("g-set", "A set that only grows and is read whole"),
-            Self::Queue => ("queue", "What was put in comes out once, in any order"),
-            Self::FifoQueue => ("fifo-queue", "What was put in first comes out first"),
-            Self::Stack => ("stack", "What was put in last comes out first"),
-            Self::PriorityQueue => ("priority-queue", "What is greatest comes out first"),
-            Self::Set => ("set", "A set that is added to and removed from"),
+            Self::Kv => ("kv", "A key-value store with one register per key"),
+            Self::Counter => ("counter", "A counter with add and read"),
+            Self::GSet => ("g-set", "A grow-only set whose reads return all elements"),
+            Self::Queue => ("queue", "An unordered queue that delivers each value once"),
+            Self::FifoQueue => ("fifo-queue", "A first-in, first-out queue"),
+            Self::Stack => ("stack", "A last-in, first-out stack"),
+            Self::PriorityQueue => (
+                "priority-queue",
+                "A queue that returns the greatest value first",
+            ),
+            Self::Set => ("set", "A set with add and remove"),
             Self::OrSet => (
                 "or-set",
-                "A set in which an add wins over a removal that has not seen it",
+                "An observed-remove set, where an add wins over a concurrent remove",
             ),
-            Self::Mutex => ("mutex", "A lock that one can hold"),
-            Self::Semaphore => ("semaphore", "A lock that several can hold (--permits)"),
-            Self::Log => ("log", "Values in the order in which they were appended"),
+            Self::Mutex => ("mutex", "A lock with one holder at a time"),
+            Self::Semaphore => (
+                "semaphore",
+                "A lock with a limited number of holders (--permits)",
+            ),
+            Self::Log => ("log", "An append-only log"),
             Self::MvRegister => (
                 "mv-register",
-                "A register that keeps all values that none supersedes",
+                "A multi-value register that keeps concurrent writes as siblings",
             ),
             Self::LwwRegister => (
                 "lww-register",
-                "A register in which the last writer wins by timestamp",
+                "A last-writer-wins register, ordered by timestamp",
             ),
-            Self::Text => ("text", "A text that is put, appended to and got"),
-            Self::Deque => ("deque", "A queue with two ends"),
+            Self::Text => ("text", "A string with put, append and get"),
+            Self::Deque => ("deque", "A double-ended queue"),
             Self::ReentrantMutex => (
                 "reentrant-mutex",
                 "A lock that its holder can acquire again",
             ),
             Self::CountingSemaphore => (
                 "counting-semaphore",
-                "A semaphore that anybody can release (--permits)",
+                "A semaphore that any process can release (--permits)",
             ),
             Self::ListAppend => (
                 "list-append",
@@ -312,7 +318,7 @@ mod tests {
             .map(|named| (named.word(), named.meaning()))
             .into();
         assert_eq!(meanings.len(), ModelKind::ALL.len());
-        assert!(meanings.contains(&("fifo-queue", "What was put in first comes out first")));
+        assert!(meanings.contains(&("fifo-queue", "A first-in, first-out queue")));
     }
 
     #[test]

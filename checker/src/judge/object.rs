@@ -67,7 +67,8 @@ pub trait Object: Sync {
     /// Describes what an operation did, as the predicate of a sentence: `read 5`.
     fn did(&self, op: &OpOf<Self>, values: &Values) -> String;
 
-    /// Explains why operations are impossible: a summary, and a sentence for each step.
+    /// Explains why operations are impossible: a summary, and a sentence for each step. The
+    /// summary follows the label of the anomaly, so it starts in lower case.
     fn why(
         &self,
         explainer: &Explainer<'_, OpOf<Self>>,
@@ -76,12 +77,7 @@ pub trait Object: Sync {
     where
         Self: Sized,
     {
-        let descriptions: Vec<String> = witness
-            .ops
-            .iter()
-            .map(|op| explainer.describe(*op))
-            .collect();
-        (explainer.together(&descriptions), Vec::new())
+        (explainer.together(&witness.ops), Vec::new())
     }
 
     /// Describes a state: `held 3`. Returns nothing if that would not help.

@@ -392,8 +392,8 @@ impl<O: Object> Stream<O> {
         let held = cut.and_then(|cut| self.object.state(&cut.0.state, &history.values));
         let steps = held.map(|held| {
             format!(
-                "The {noun} {held} when line {line} was reached: everything before leaves no \
-                 other state."
+                "The earlier operations leave only one possible state: the {noun} {held} before \
+                 op {line}."
             )
         });
         let mut proof = part.numbers.clone();
@@ -403,12 +403,13 @@ impl<O: Object> Stream<O> {
             element: part.element,
             kind: "no-order",
             summary: format!(
-                "The operations of this {noun} from line {line} on fit no order together."
+                "the operations on this {noun} from op {line} onward cannot be linearized."
             ),
             steps: steps.into_iter().collect(),
             ops: proof.last().copied().into_iter().collect(),
             proof,
         }
+        .labeled(history)
     }
 }
 

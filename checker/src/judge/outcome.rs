@@ -11,6 +11,7 @@ use crate::levels::Level;
 use crate::recorded::{CommonFunction, History, Val};
 use crate::run::{Anomaly, CheckResult, Findings};
 use crate::search::{Exhausted, Standstill};
+use crate::words::counted;
 
 /// An operation that the model does not support.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,7 +90,11 @@ impl Judgement {
     /// The verdict in a sentence.
     #[must_use]
     pub fn summary(&self) -> String {
-        let (objects, noun, level) = (self.objects, self.noun, self.level.adjective());
+        let (objects, level) = (self.objects, self.level.adjective());
+        let all = match self.noun {
+            noun if noun.ends_with('x') && objects != 1 => format!("{objects} {noun}es"),
+            noun => counted(objects, noun),
+        };
         let verdict = self.verdict();
         match (verdict, &self.doubt, &self.finding) {
             (Verdict::Unknown, Some(doubt), _) => return doubt.clone(),
@@ -98,19 +103,22 @@ impl Judgement {
         }
         match verdict {
             Verdict::Valid if objects == 1 => format!("The history is {level}."),
-            Verdict::Valid => format!("All {objects} {noun}s are {level}."),
+            Verdict::Valid => format!("All {all} are {level}."),
             Verdict::Invalid if objects == 1 => format!("The history is not {level}."),
             Verdict::Invalid => {
                 let broken = self.violations.len();
-                format!("{broken} of {objects} {noun}s are not {level}.")
+                let verb = if broken == 1 { "is" } else { "are" };
+                format!("{broken} of {all} {verb} not {level}.")
             }
             Verdict::Unknown if self.judged == 0 => {
-                "No operation has an end that says anything, so nothing was tested.".to_owned()
+                "Nothing was checked: no operation completed with a usable result.".to_owned()
+            }
+            Verdict::Unknown if objects == 1 => {
+                "No violation was found, but the check did not finish.".to_owned()
             }
             Verdict::Unknown => {
                 let open = self.undecided.len();
-                let found = "nothing wrong was found";
-                format!("{open} of {objects} {noun}s could not be decided; {found}.")
+                format!("No violation was found, but the check did not finish for {open} of {all}.")
             }
         }
     }
@@ -142,7 +150,7 @@ pub struct Violation {
     pub element: Val,
     /// The kind of anomaly, one of those that are explained.
     pub kind: &'static str,
-    /// What happened, in one sentence.
+    /// The label of the anomaly, the key if there is one, and the actual and expected result.
     pub summary: String,
     /// Why that is impossible, a sentence for each step.
     pub steps: Vec<String>,

@@ -168,8 +168,8 @@ fn all_are_needed<O: Object>(object: &O, history: &History, violation: &Violatio
     // Their proofs need everything that was added before.
     let needs_all = ["counter", "log"].contains(&object.noun());
     // With an unknown initial state a proof needs more operations.
-    let first = violation.steps.first();
-    if needs_all || first.is_some_and(|step| step.starts_with("What happened before")) {
+    let last = violation.steps.last();
+    if needs_all || last.is_some_and(|step| step.contains("for any state of")) {
         return;
     }
     let budget = Budget {

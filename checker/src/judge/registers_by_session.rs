@@ -81,8 +81,13 @@ fn aborted(op: &RegisterOp<Val>) -> Access<Val> {
     }
 }
 
-/// `process 3 read 5 of "x" (line 7)`.
-pub(super) fn describe(history: &History, number: u32, timed: &Timed<Access<Val>>) -> String {
+/// `op 7 read 5 on n1`, or with its key: `op 7 read 5 (key "x") on n1`.
+pub(super) fn describe(
+    history: &History,
+    number: u32,
+    timed: &Timed<Access<Val>>,
+    with_key: bool,
+) -> String {
     let recorded = &history.ops[number as usize];
     let show = |value| history.values.show(value);
     let registers = Registers::new(Val::NULL, FailedCas::DidNothing);
@@ -95,11 +100,10 @@ pub(super) fn describe(history: &History, number: u32, timed: &Timed<Access<Val>
             format!("changed {} to {}", show(found), show(written))
         }
     };
-    let key = match recorded.key {
-        Val::NULL => String::new(),
-        key => format!(" of {}", show(key)),
-    };
-    let process = history.processes.get(recorded.process as usize);
-    let process = process.map(|process| show(*process)).unwrap_or_default();
-    format!("process {process} {did}{key} ({})", history.place(number))
+    match recorded.key {
+        key if with_key && key != Val::NULL => {
+            history.describe(number, &format!("{did} (key {})", show(key)))
+        }
+        _ => history.describe(number, &did),
+    }
 }

@@ -44,48 +44,48 @@ macro_rules! isolation {
 
 isolation! {
     ReadUncommitted = "read-uncommitted" ["PL-1"], [],
-        "the writes of two transactions are in the same order on all keys";
+        "any two transactions' writes are ordered the same way on every key";
     ReadCommitted = "read-committed" ["PL-2"], [ReadUncommitted],
-        "reads find only the last writes of transactions that commit";
+        "reads see only the final writes of committed transactions";
     MonotonicAtomicView = "monotonic-atomic-view" [], [ReadCommitted],
-        "after one write of a transaction, later reads see its other writes too";
+        "once a read sees one write of a transaction, later reads see its other writes";
     ReadAtomic = "read-atomic" [], [MonotonicAtomicView],
-        "a transaction sees all writes of another one, or none";
+        "a transaction sees either all or none of another transaction's writes";
     CursorStability = "cursor-stability" ["PL-CS"], [ReadCommitted],
         "no write comes between a transaction's read of a key and its write to it";
     ConsistentView = "consistent-view" ["PL-2+"], [CursorStability, MonotonicAtomicView],
-        "a transaction misses nothing of those that it depends on";
+        "a transaction sees all effects of the transactions it depends on";
     RepeatableRead = "repeatable-read" ["PL-2.99"], [ConsistentView, ReadAtomic],
-        "transactions that name their keys look as if they ran one at a time";
+        "transactions that access individual keys appear to run one at a time";
     SnapshotIsolation = "snapshot-isolation" ["PL-SI"], [ConsistentView, ReadAtomic],
-        "a transaction reads one snapshot, and of two concurrent writers of a key one aborts";
+        "a transaction reads one snapshot, and concurrent writers of a key cannot both commit";
     Serializable = "serializable" ["PL-3", "1SR", "conflict-serializable"],
         [RepeatableRead, SnapshotIsolation],
-        "transactions look as if they ran one at a time";
+        "transactions appear to run one at a time";
     StrongSessionReadUncommitted = "strong-session-read-uncommitted" ["strong-session-PL-1"],
         [ReadUncommitted],
-        "read uncommitted, in the order of each session";
+        "read uncommitted, respecting the order within each session";
     StrongSessionReadCommitted = "strong-session-read-committed" ["strong-session-PL-2"],
         [ReadCommitted, StrongSessionReadUncommitted],
-        "read committed, in the order of each session";
+        "read committed, respecting the order within each session";
     StrongSessionSnapshotIsolation = "strong-session-snapshot-isolation" [],
         [SnapshotIsolation, StrongSessionReadCommitted],
-        "snapshot isolation, in the order of each session";
+        "snapshot isolation, respecting the order within each session";
     StrongSessionSerializable = "strong-session-serializable" ["session-serializable"],
         [Serializable, StrongSessionSnapshotIsolation],
-        "serializable, in the order of each session";
+        "serializable, respecting the order within each session";
     StrongReadUncommitted = "strong-read-uncommitted" ["strong-PL-1"],
         [StrongSessionReadUncommitted],
-        "read uncommitted, in the order of real time";
+        "read uncommitted, respecting real-time order";
     StrongReadCommitted = "strong-read-committed" ["strong-PL-2"],
         [StrongSessionReadCommitted, StrongReadUncommitted],
-        "read committed, in the order of real time";
+        "read committed, respecting real-time order";
     StrongSnapshotIsolation = "strong-snapshot-isolation" [],
         [StrongSessionSnapshotIsolation, StrongReadCommitted],
-        "snapshot isolation, in the order of real time";
+        "snapshot isolation, respecting real-time order";
     StrictSerializable = "strict-serializable" ["strong-serializable", "PL-SS"],
         [StrongSessionSerializable, StrongSnapshotIsolation],
-        "transactions look as if they ran one at a time, each between its request and its answer";
+        "transactions appear to run one at a time, each between its request and response";
 }
 
 impl Isolation {

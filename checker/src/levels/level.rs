@@ -146,6 +146,15 @@ impl Level {
     #[must_use]
     pub fn adjective(self) -> &'static str {
         match self {
+            Sequential => "sequentially consistent",
+            CausalConvergence => "causally convergent",
+            CausalMemory => "consistent with causal memory",
+            Causal => "causally consistent",
+            Pram => "PRAM-consistent",
+            ReadYourWrites => "consistent with read-your-writes",
+            MonotonicReads => "consistent with monotonic reads",
+            MonotonicWrites => "consistent with monotonic writes",
+            WritesFollowReads => "consistent with writes-follow-reads",
             Eventual => "eventually consistent",
             other => other.word(),
         }
@@ -155,20 +164,26 @@ impl Level {
     #[must_use]
     pub fn meaning(self) -> &'static str {
         match self {
-            Linearizable => "it looks like one copy, and whoever asks gets the newest state",
-            Sequential => "all see the same order of the operations, but perhaps late",
-            Regular => "a read never finds what had been overwritten before it began",
-            CausalConvergence => {
-                "nobody sees an effect before its cause, and all agree which write is the last"
+            Linearizable => {
+                "the system behaves like a single copy, and reads return the latest state"
             }
-            CausalMemory => "nobody sees an effect before its cause, or goes back to older values",
-            Causal => "nobody sees an effect before its cause",
-            Pram => "the writes of each process are seen in the order in which it did them",
-            ReadYourWrites => "a process sees its own writes, or newer ones",
-            MonotonicReads => "a process never sees an older value than it saw before",
-            MonotonicWrites => "who sees a write also sees what its writer had written before",
-            WritesFollowReads => "who sees a write also sees what its writer had read before",
-            Eventual => "once nobody writes any more, all come to find the same value",
+            Sequential => "all clients see operations in the same order, but reads may be stale",
+            Regular => "a read never returns a value that was overwritten before it started",
+            CausalConvergence => {
+                "no client sees an effect before its cause, and all clients agree on the last write"
+            }
+            CausalMemory => {
+                "no client sees an effect before its cause or goes back to an older value"
+            }
+            Causal => "no client sees an effect before its cause",
+            Pram => "each client's writes are seen in the order it made them",
+            ReadYourWrites => "a client sees its own writes, or newer ones",
+            MonotonicReads => "a client never sees an older value than it saw before",
+            MonotonicWrites => "a client that sees a write also sees the writer's earlier writes",
+            WritesFollowReads => {
+                "a client that sees a write also sees the values its writer had read"
+            }
+            Eventual => "once writes stop, all clients eventually read the same value",
             Self::Isolation(level) => level.meaning(),
         }
     }

@@ -3,6 +3,7 @@
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE, UnwrittenRead};
 use super::input::{Access, SessionOp};
 use crate::budget::Exhausted;
+use crate::words::counted;
 
 /// Operations that violate a level, independent of the rest of the history.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -143,44 +144,68 @@ pub enum Step {
 }
 
 impl Step {
-    /// The step as a sentence; `name` describes an operation, as in "process 3 read 5 (line 7)".
-    pub fn sentence(&self, name: impl Fn(u32) -> String) -> String {
-        let two = |a: u32, between: &str, b: u32, after: &str| {
-            format!("{}, {between} {}{after}.", name(a), name(b))
-        };
+    /// The step as a sentence that starts in lower case. `name` returns the name of an operation
+    /// ("op 7"), and `describe` a clause about it ("op 7 read 5").
+    pub fn sentence(
+        &self,
+        name: impl Fn(u32) -> String,
+        describe: impl Fn(u32) -> String,
+    ) -> String {
         match *self {
-            Self::NeverWritten { read } => format!("{}, and nobody wrote that.", name(read)),
-            Self::Aborted { read, write } => {
-                two(read, "but the write of that did not happen:", write, "")
-            }
-            Self::FoundInitial { read } => format!("{}, the initial value.", name(read)),
-            Self::ReadFrom { write, read } => two(write, "and", read, ", which is that value"),
-            Self::Session { first, then } => two(first, "and then, in the same session,", then, ""),
-            Self::RealTime { first, then } => {
-                two(first, "and that was over before this began:", then, "")
-            }
-            Self::Overwritten { older, newer, read } => {
-                let found = two(older, "and later", read, ", which is another value");
-                format!("{found} So that one is newer: {}.", name(newer))
-            }
-            Self::NotYet { read, write } => two(
-                read,
-                "which is the value from before this, so it came first:",
-                write,
-                "",
+            Self::NeverWritten { read } => format!(
+                "{}, but the value it observed was never written.",
+                describe(read)
             ),
-            Self::Stale { read, newer } => {
-                let due = "though it came after this, whose value or a newer one was due:";
-                two(read, due, newer, "")
+            Self::Aborted { read, write } => format!(
+                "{}, but that value came from a failed write ({}).",
+                describe(read),
+                name(write)
+            ),
+            Self::FoundInitial { read } => format!("{} observed the initial value.", name(read)),
+            Self::ReadFrom { write, read } => format!(
+                "{}, and {} observed that write.",
+                describe(write),
+                name(read)
+            ),
+            Self::Session { first, then } => format!(
+                "{}, and then {} in the same session.",
+                describe(first),
+                describe(then)
+            ),
+            Self::RealTime { first, then } => format!(
+                "{} and completed before {} started.",
+                describe(first),
+                name(then)
+            ),
+            Self::Overwritten { older, newer, read } => {
+                let [older, newer, read] = [older, newer, read].map(name);
+                format!(
+                    "{read} comes after {older} but observed {newer}, so {older} must come before \
+                     {newer}."
+                )
             }
-            Self::Cycle { op } => format!("So this would come before itself: {}.", name(op)),
-            Self::Disagree { one, other } => {
-                let last = ", each as the last of its session, when nothing was written any more";
-                two(one, "but", other, last)
+            Self::NotYet { read, write } => {
+                let [read, write] = [read, write].map(name);
+                format!(
+                    "{read} must come before {write}, which overwrote the value that {read} \
+                    observed."
+                )
             }
-            Self::NoOrder { count } => {
-                format!("None of all orders of these {count} operations explains what was read.")
-            }
+            Self::Stale { read, newer } => format!(
+                "{}, although it comes after a newer write ({}).",
+                describe(read),
+                describe(newer)
+            ),
+            Self::Cycle { op } => format!("{} would have to come before itself.", name(op)),
+            Self::Disagree { one, other } => format!(
+                "after writes had stopped, two sessions ended with different values: {}, but {}.",
+                describe(one),
+                describe(other)
+            ),
+            Self::NoOrder { count } => format!(
+                "no ordering of {} can explain the results.",
+                counted(count as usize, "operation")
+            ),
         }
     }
 

@@ -9,8 +9,7 @@ use super::value::LEVELS;
 use super::{Event, HistoryBuilder, Origin, ReadError, Val, Values};
 use crate::EventKind;
 
-pub(super) const TOO_DEEP: &str =
-    "Lists and maps stand in each other more than 127 levels deep here.";
+pub(super) const TOO_DEEP: &str = "Lists and maps are nested more than 127 levels deep.";
 
 /// The text of a form, and its first line.
 struct Place<'a> {
@@ -50,7 +49,7 @@ pub(super) fn take(
     };
     let place = Place { text, line };
     if !is_text {
-        let what = "Behind this stands what is no text: a history is written in UTF-8.";
+        let what = "Invalid UTF-8. A history must be UTF-8 text.";
         let lines_on = text.lines().count().saturating_sub(1);
         return Err(place.error_at(lines_on, None, what.to_owned()));
     }
@@ -73,7 +72,8 @@ fn take_form(
     form: &Edn<'_>,
 ) -> Result<(), ReadError> {
     let Edn::Map(fields) = untagged(form) else {
-        let what = "An event is a map: {:process 0, :type :invoke, :f :read, :value nil}.";
+        let what =
+            "Expected an event map such as {:process 0, :type :invoke, :f :read, :value nil}.";
         return Err(place.error(what));
     };
     let field = |name: &'static str| fields.get(&Edn::key(name)).map(untagged);
@@ -93,15 +93,17 @@ fn take_form(
         _ => None,
     };
     let kind = kind.ok_or_else(|| {
-        place.error("An event has a :type, which is :invoke, :ok, :fail or :info.")
+        place.error("The :type of an event must be :invoke, :ok, :fail or :info.")
     })?;
     let Some(Edn::Key(function) | Edn::Str(function) | Edn::Symbol(function)) = field("f") else {
-        return Err(place.error("This event has no :f, its function."));
+        return Err(place.error("This event has no :f (function name)."));
     };
     let time_ns = match field("time") {
         None | Some(Edn::Nil) => None,
         Some(Edn::Int(time_ns @ 0..)) => Some(time_ns.cast_unsigned()),
-        Some(_) => return Err(place.error("A :time is a whole number of nanoseconds, from 0.")),
+        Some(_) => {
+            return Err(place.error("The :time must be a non-negative integer (nanoseconds)."));
+        }
     };
     let mut value =
         |name: &'static str| field(name).map_or(Val::NULL, |edn| to_val(builder.values(), edn));
@@ -158,7 +160,7 @@ fn unusable(edn: &Edn<'_>, levels: u8) -> Option<&'static str> {
             fields.find_map(|(name, value)| inside(name).or_else(|| inside(value)))
         }
         Edn::Tagged(_, edn) => inside(edn),
-        Edn::Double(double) if !double.is_finite() => Some("A number here is too large."),
+        Edn::Double(double) if !double.is_finite() => Some("Number out of range."),
         _ => None,
     }
 }
@@ -207,18 +209,17 @@ fn name_of(edn: &Edn<'_>) -> String {
 }
 
 pub(super) fn at_end() -> String {
-    "The history ends in the middle: the program that wrote it was stopped, or the file was cut."
-        .to_owned()
+    "Unexpected end of file. The history may have been truncated.".to_owned()
 }
 
 fn malformed(place: &Place<'_>, error: &Error) -> ReadError {
     let is_at_end = error.ptr == Some(place.text.len());
     let what = match &error.code {
         Code::UnexpectedEOF if is_at_end => at_end(),
-        Code::UnexpectedEOF => "This map has a name without a value.".to_owned(),
-        Code::UnmatchedDelimiter(found) => format!("This `{found}` closes nothing."),
-        Code::InvalidNumber => "This is no number, or one of more than 64 bits.".to_owned(),
-        other => format!("This is not EDN ({other:?})."),
+        Code::UnexpectedEOF => "This map has a key without a value.".to_owned(),
+        Code::UnmatchedDelimiter(found) => format!("Unmatched `{found}`."),
+        Code::InvalidNumber => "This number is invalid or does not fit in 64 bits.".to_owned(),
+        other => format!("Invalid EDN ({other:?})."),
     };
     let lines_on = error.line.map_or(0, |line| line.saturating_sub(1));
     place.error_at(lines_on, error.column, what)
@@ -291,47 +292,44 @@ mod tests {
         let cases = [
             (
                 format!("{begin}{{:process 0 :type"),
-                "line 2, column 18: The history ends in",
+                "line 2, column 18: Unexpected end of file",
             ),
-            (
-                format!("[{begin}"),
-                "line 2: The history ends in the middle",
-            ),
+            (format!("[{begin}"), "line 2: Unexpected end of file"),
             (
                 format!("{begin}{{:process 0,\n :type :ok)}}"),
-                "line 3, column 11: This `)` closes nothing. In ` :type :ok)`.",
+                "line 3, column 11: Unmatched `)`. Input: ` :type :ok)`.",
             ),
             (
                 format!("{begin}{{:process}}\n"),
-                "line 2, column 10: This map has a name without a value.",
+                "line 2, column 10: This map has a key without a value.",
             ),
             (
                 begin.replace("}", " :value 99999999999999999999}"),
-                "line 1, column 43: This is no number, or one of more than 64 bits.",
+                "line 1, column 43: This number is invalid or does not fit in 64 bits.",
             ),
             (
                 begin.replace("}", " :value 1e999}"),
-                "line 1: A number here is too large.",
+                "line 1: Number out of range.",
             ),
             (
                 begin.replace("}", " :time -1}"),
-                "line 1: A :time is a whole number of nanoseconds, from 0.",
+                "line 1: The :time must be a non-negative integer (nanoseconds).",
             ),
             (
                 begin.replace("}", &format!(" :value {}}}", "[".repeat(1_000_000))),
-                "line 1: Lists and maps stand in each other more than 127 levels",
+                "line 1: Lists and maps are nested more than 127 levels",
             ),
             (
                 begin.replace("}", &format!(" :value {}1}}", "#a ".repeat(100_000))),
-                "line 1: Lists and maps stand in each other more than 127 levels",
+                "line 1: Lists and maps are nested more than 127 levels",
             ),
             (
                 "{:process 0 :type :begin}".to_owned(),
-                "line 1: An event has a :type, which is :invoke, :ok, :fail or :info.",
+                "line 1: The :type of an event must be :invoke, :ok, :fail or :info.",
             ),
             (
                 "read 1".to_owned(),
-                "line 1: An event is a map: {:process 0, ",
+                "line 1: Expected an event map such as {:process 0, ",
             ),
         ];
         for (text, expected) in cases {

@@ -153,7 +153,7 @@ impl EdnForms {
         }
         self.form.push(byte);
         if self.form.len() > LONGEST_BYTES {
-            self.fail("This is no event: it does not end after 256 MB.".to_owned());
+            self.fail("This event is longer than the limit of 256 MB.".to_owned());
         }
     }
 

@@ -187,23 +187,23 @@ impl std::fmt::Display for Problem {
         match self {
             Self::StillOpen(line) => write!(
                 f,
-                "This process begins an operation although the one it began in line {line} has no \
-                 end. A process does one thing at a time: give concurrent operations processes of \
-                 their own, and after an operation of type info use a new process number."
+                "This process invokes an operation while its previous one (op {line}) is still \
+                 pending. Use a separate process for each concurrent operation, and a new process \
+                 number after an `info` completion."
             ),
             Self::NotOpen => f.write_str(
-                "This process ends an operation that it did not begin. Either its invocation is \
-                 missing, or it has ended already.",
+                "This completion has no matching invocation. Either the invocation is missing, or \
+                 the operation has already completed.",
             ),
             Self::OtherFunction(line) => write!(
                 f,
-                "The operation that this process began in line {line} has another `f`. The line \
-                 that ends an operation repeats the `f` of the one that begins it."
+                "This completion has a different `f` than its invocation (op {line}). The two \
+                 must match."
             ),
-            Self::TooMany => f.write_str("There are more than four thousand million events."),
+            Self::TooMany => f.write_str("The history has more than 4 billion events."),
             Self::TooManyFunctions => f.write_str(
-                "There are more than 65,536 different `f`. That is the name of what is done; what \
-                 it is done to belongs into `key` and `value`.",
+                "The history has more than 65,536 distinct values of `f`. Use `f` only for the \
+                 function name, and put arguments in `key` and `value`.",
             ),
         }
     }

@@ -38,7 +38,10 @@ impl JsonLines {
             self.partial_line.extend_from_slice(head);
             if self.partial_line.len() > LONGEST_BYTES {
                 let partial_line = std::mem::take(&mut self.partial_line);
-                return self.fail(&partial_line, "This line does not end after 256 MB.");
+                return self.fail(
+                    &partial_line,
+                    "This line is longer than the limit of 256 MB.",
+                );
             }
             if end.is_none() {
                 return;
@@ -101,10 +104,7 @@ impl JsonLines {
                 return;
             }
             if self.lines == u32::MAX {
-                return self.fail(
-                    parsed.text,
-                    "There are more than four thousand million lines.",
-                );
+                return self.fail(parsed.text, "The history has more than 4 billion lines.");
             }
             self.lines += 1;
             self.error = self.take(&parsed).err();
@@ -357,25 +357,25 @@ mod tests {
     fn errors_have_a_place_and_a_hint() {
         let twice = error(&format!("{BEGIN}\n{BEGIN}"));
         assert!(
-            twice.starts_with("line 2: This process begins an operation although"),
+            twice.starts_with("line 2: This process invokes an operation while"),
             "{twice}"
         );
-        assert!(twice.contains("began in line 1"), "{twice}");
+        assert!(twice.contains("previous one (op 1)"), "{twice}");
         let alone = error(r#"{"process":0,"type":"ok","f":"read","value":1}"#);
-        assert!(
-            alone.contains("ends an operation that it did not begin"),
-            "{alone}"
-        );
+        assert!(alone.contains("has no matching invocation"), "{alone}");
         let other = error(&format!(
             "{BEGIN}\n{}",
             r#"{"process":0,"type":"ok","f":"read","value":1}"#
         ));
-        assert!(other.contains("line 1 has another `f`"), "{other}");
+        assert!(
+            other.contains("a different `f` than its invocation (op 1)"),
+            "{other}"
+        );
         let cut = error(r#"{"process":0,"type":"in"#);
-        assert!(cut.contains("ends in the middle"), "{cut}");
+        assert!(cut.contains("is incomplete"), "{cut}");
         let word = error(r#"{"process":0,"type":"begin","f":"read"}"#);
         assert!(word.contains("unknown variant `begin`"), "{word}");
         assert!(word.contains("invoke, ok, fail or info"), "{word}");
-        assert!(error("write 1").contains("line 1, column 1: This is not JSON"));
+        assert!(error("write 1").contains("line 1, column 1: Invalid JSON"));
     }
 }

@@ -34,19 +34,19 @@ pub(super) fn malformed(text: &[u8], error: &Error) -> Box<Mistake> {
     }
     let told = match without_place(&error.to_string()) {
         time if time.ends_with("expected u64") => {
-            "A `time` is a whole number of nanoseconds, from 0 and below 2^64".to_owned()
+            "`time` must be an integer number of nanoseconds, from 0 to 2^64 - 1".to_owned()
         }
         told => told.to_owned(),
     };
     let what = if error.is_data() {
         format!(
-            "{told}. An event has the fields `process` (a number or a name), `type` (invoke, ok, \
-             fail or info), `f` and `value`, and may have `key` and `time`."
+            "{told}. An event needs the fields `process` (a number or a name), `type` (invoke, \
+             ok, fail or info), `f` and `value`, and may have `key` and `time`."
         )
     } else if let Some(cause) = cause(&String::from_utf8_lossy(text), &told) {
         cause.to_owned()
     } else {
-        format!("This is not JSON: {told}. An event is one JSON object in one line.")
+        format!("Invalid JSON: {told}. Each line must contain one JSON object.")
     };
     Box::new(Mistake {
         column: u32::try_from(error.column())
@@ -62,13 +62,13 @@ fn other_format(text: &[u8]) -> Option<&'static str> {
     let begins = |marks: &[&[u8]]| marks.iter().any(|mark| text.starts_with(mark));
     if begins(&[&[0xff, 0xfe], &[0xfe, 0xff]]) {
         Some(
-            "This file is UTF-16, as `>` in PowerShell writes it, and has to be UTF-8: \
+            "This file is UTF-16 (the default for `>` in PowerShell). Convert it to UTF-8 with \
              `iconv -f UTF-16 -t UTF-8 FILE`.",
         )
     } else if begins(&[&[0x28, 0xb5, 0x2f, 0xfd]]) {
-        Some("This file is compressed: `zstd -dc FILE | splitbrain check - --model MODEL`.")
+        Some("This file is compressed. Use `zstd -dc FILE | splitbrain check - --model MODEL`.")
     } else if begins(&[&[0x1f, 0x8b]]) {
-        Some("This file is compressed: `gzip -dc FILE | splitbrain check - --model MODEL`.")
+        Some("This file is compressed. Use `gzip -dc FILE | splitbrain check - --model MODEL`.")
     } else {
         None
     }
@@ -86,12 +86,12 @@ pub(super) fn unread(text: &[u8], error: &Error) -> Box<Mistake> {
 /// Recognizes common errors in JSON Lines.
 fn cause(text: &str, told: &str) -> Option<&'static str> {
     if told == "recursion limit exceeded" {
-        return Some("Lists and objects stand in each other more than 127 levels deep here.");
+        return Some("Arrays and objects are nested more than 127 levels deep.");
     }
     if told.contains("surrogate") {
         return Some(
-            "Half a character (`\\ud83d` without its other half) can stand in a value, and not in \
-             `f` or in the name of a field.",
+            "An unpaired surrogate (such as `\\ud83d`) is allowed in a value, but not in `f` or \
+             in a field name.",
         );
     }
     let is_python = |sign: &str| text.contains(sign);
@@ -99,27 +99,23 @@ fn cause(text: &str, told: &str) -> Option<&'static str> {
         "{'", ":None", ": None", ":True", ": True", ":False", ": False",
     ];
     if signs.into_iter().any(is_python) {
-        Some(
-            "This is how Python prints a dictionary, and not JSON: write `json.dumps(event)` \
-             instead of the event itself.",
-        )
+        Some("This looks like a Python dictionary, not JSON. Print `json.dumps(event)` instead.")
     } else if text.starts_with('[') {
         Some(
-            "This is a JSON array, and an event is one JSON object in one line: \
-             `jq -c '.[]' FILE` writes them so.",
+            "This is a JSON array, but each line must contain one JSON object. Convert the file \
+             with `jq -c '.[]' FILE`.",
         )
     } else if told == "trailing comma" {
-        Some("There is a comma before the closing brace, and nothing behind it: leave it out.")
+        Some("Remove the trailing comma before the closing brace.")
     } else if text.ends_with("},") {
         Some(
-            "There is a comma behind the event: leave it out. Each line is one JSON object, and \
-             nothing stands between them.",
+            "Remove the comma after the event. Each line must contain one JSON object, with no \
+             separator.",
         )
     } else if text.starts_with('{') && !text.ends_with('}') {
         Some(
-            "The line ends in the middle: the program that wrote it was stopped, or the object \
-             has several lines. An event is one JSON object in one line: `jq -c . FILE` writes \
-             them so.",
+            "This line is incomplete. Either the file was truncated, or the object spans several \
+             lines. To put each object on one line, use `jq -c . FILE`.",
         )
     } else {
         None
@@ -158,21 +154,18 @@ mod tests {
         let event = r#"{"process":0,"type":"invoke","f":"read","value":null}"#;
         let python = event.replace('"', "'").replace("null", "None");
         let cases = [
-            (
-                python.clone(),
-                "line 1, column 2: This is how Python prints",
-            ),
+            (python.clone(), "line 1, column 2: This looks like a Python"),
             (
                 format!("{event}\n{python}"),
-                "line 2, column 2: This is how Python prints",
+                "line 2, column 2: This looks like a Python",
             ),
             (
                 event.replace("null", "None"),
-                "line 1, column 49: This is how Python prints",
+                "line 1, column 49: This looks like a Python",
             ),
             (
                 format!("[{python}]"),
-                "line 1, column 3: This is how Python prints",
+                "line 1, column 3: This looks like a Python",
             ),
             (
                 format!("[{event},\n{event}]"),
@@ -184,15 +177,15 @@ mod tests {
             ),
             (
                 event.replace('}', ",}"),
-                "line 1, column 54: There is a comma before the closing",
+                "line 1, column 54: Remove the trailing comma before",
             ),
             (
                 format!("{event},\n{event}"),
-                "line 1, column 54: There is a comma behind the event",
+                "line 1, column 54: Remove the comma after the event",
             ),
             (
                 "{\n  \"process\": 0\n}".to_owned(),
-                "line 1, column 1: The line ends in the middle",
+                "line 1, column 1: This line is incomplete",
             ),
         ];
         for (text, expected) in cases {
@@ -206,7 +199,7 @@ mod tests {
         for time in ["-1", "1.5", "9223372036854775808000000000", "\"now\""] {
             let line = r#"{"process":0,"type":"invoke","f":"read","time":TIME}"#;
             let told = error(line.replace("TIME", time));
-            assert!(told.contains(": A `time` is a whole number"), "{told}");
+            assert!(told.contains(": `time` must be an integer"), "{told}");
         }
     }
 

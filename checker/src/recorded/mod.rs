@@ -228,7 +228,7 @@ impl std::fmt::Display for ReadError {
         }
         write!(f, ": {}", self.what)?;
         if !self.quote.is_empty() {
-            write!(f, " In `{}`.", self.quote)?;
+            write!(f, " Input: `{}`.", self.quote)?;
         }
         Ok(())
     }

@@ -98,9 +98,9 @@ fn marks_of(number: u32, line: &str) -> Result<Vec<Mark<'_>>, ReadError> {
     };
     let (process, rest) = line
         .split_once(':')
-        .ok_or_else(|| wrong(0, "A line is `process: operations`."))?;
+        .ok_or_else(|| wrong(0, "Expected `process: operations`."))?;
     let process = process.trim().parse();
-    let process = process.map_err(|_| wrong(0, "A process is a number."))?;
+    let process = process.map_err(|_| wrong(0, "The process must be a number."))?;
     let mut marks = Vec::new();
     let mut at = line.len() - rest.len();
     while let Some(begin) = line[at..].find('|').map(|found| at + found) {
@@ -112,7 +112,7 @@ fn marks_of(number: u32, line: &str) -> Result<Vec<Mark<'_>>, ReadError> {
         });
         let (length, mark) = end
             .min()
-            .ok_or_else(|| wrong(begin, "This operation has no end: `|`, `...` or `-x`."))?;
+            .ok_or_else(|| wrong(begin, "This operation must end with `|`, `...` or `-x`."))?;
         let words = body[..length].trim_matches(['-', ' ']);
         let (function, value) = words.split_once(' ').unwrap_or((words, ""));
         let kind = match mark {
@@ -186,9 +186,9 @@ mod tests {
     #[test]
     fn errors_in_a_diagram_have_a_place() {
         let error = |text: &str| read_notation(text).1.expect("a mistake").to_string();
-        assert!(error("write 1").contains("A line is `process: operations`."));
-        assert!(error("a: |-- read --|").contains("A process is a number."));
-        assert!(error("0: |-- read").contains("line 1, column 4: This operation has no end"));
+        assert!(error("write 1").contains("Expected `process: operations`."));
+        assert!(error("a: |-- read --|").contains("The process must be a number."));
+        assert!(error("0: |-- read").contains("line 1, column 4: This operation must end with"));
         assert!(error("0: |- write ? -|").contains("line 1, column 4"));
     }
 }

@@ -67,20 +67,27 @@ impl History {
         origin.copied().unwrap_or_default()
     }
 
-    /// The node and the line of an invocation, for sentences: `n1, line 7`.
+    /// Returns an operation's name and node, for sentences: `op 7 on n1`.
     pub(crate) fn place(&self, op: u32) -> String {
-        match self.origin(op).node {
-            Val::NULL => self.cite(op),
-            node => {
-                let node = self.values.show(node);
-                format!("{}, {}", node.trim_matches('"'), self.cite(op))
-            }
-        }
+        format!("{}{}", self.cite(op), self.on_node(op))
     }
 
-    /// The line of an invocation, for sentences.
+    /// Returns an operation's name, `op 7`. The number is the line of its invocation.
     pub(crate) fn cite(&self, op: u32) -> String {
-        format!("line {}", self.ops[op as usize].call_line)
+        format!("op {}", self.ops[op as usize].call_line)
+    }
+
+    /// Returns a clause about what an operation did: `op 7 read 5 on n1`.
+    pub(crate) fn describe(&self, op: u32, did: &str) -> String {
+        format!("{} {did}{}", self.cite(op), self.on_node(op))
+    }
+
+    /// Returns ` on n1`, or an empty string if the node was not recorded.
+    fn on_node(&self, op: u32) -> String {
+        match self.origin(op).node {
+            Val::NULL => String::new(),
+            node => format!(" on {}", self.values.show(node).trim_matches('"')),
+        }
     }
 
     /// Invocations and completions in their order: the number of the operation, and whether it

@@ -16,8 +16,7 @@ impl std::fmt::Display for NoPair {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "line {}: the value of an operation of several objects is [key, value], and this one \
-             is {}",
+            "line {}: with --independent, each value must be [key, value], got {}",
             self.line, self.value
         )
     }
@@ -92,7 +91,7 @@ mod tests {
         let error = history.untuple().expect_err("no pair").to_string();
         assert_eq!(
             error,
-            "line 1: the value of an operation of several objects is [key, value], and this one is 1"
+            "line 1: with --independent, each value must be [key, value], got 1"
         );
     }
 }

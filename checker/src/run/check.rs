@@ -11,40 +11,40 @@ use crate::run::{Findings, Operation};
 /// Named measurements of a check; ordered so that documents are reproducible.
 type Figures = BTreeMap<String, Value>;
 
-/// How a check ended.
+/// The result of one check.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CheckResult {
     /// The check's name.
     pub name: String,
-    /// What it decided.
+    /// The check's verdict.
     pub verdict: Verdict,
-    /// One sentence that a student understands.
+    /// A short explanation of the verdict.
     pub summary: String,
-    /// The violations, most telling first; only the first few are kept.
+    /// The anomalies found, most informative first. Only the first few are kept.
     #[serde(default)]
     pub anomalies: Vec<Anomaly>,
-    /// Measurements that are no judgement.
+    /// Measurements that do not affect the verdict.
     #[serde(default)]
     pub figures: Figures,
 }
 
-/// One violation, as data: renderers turn it into sentences, tables and pictures.
+/// One anomaly and its evidence.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Anomaly {
-    /// The kind, one of those that `explain` knows: `lost-add`, ...
+    /// The anomaly id, such as `lost-add`. `splitbrain explain` describes each one.
     #[serde(rename = "type")]
     pub kind: String,
-    /// What happened, in one or two sentences with the values concerned.
+    /// A description of the anomaly, with the actual and expected values.
     pub summary: String,
-    /// The operations concerned, by the index of their invocation.
+    /// The operations involved, by the 0-based index of their invocation. Index 6 is `op 7`.
     #[serde(default)]
     pub ops: Vec<u64>,
-    /// The messages concerned, by id.
+    /// The ids of the messages involved.
     #[serde(default)]
     pub messages: Vec<u64>,
-    /// The nodes concerned.
+    /// The nodes involved.
     #[serde(default)]
     pub nodes: Vec<String>,
 }
@@ -153,7 +153,7 @@ impl CheckResult {
 
 /// Explains that a check had nothing to look at.
 pub(crate) fn not_tested(lacking: &str) -> String {
-    format!("Not tested: {lacking}. A longer run or a higher rate would test it.")
+    format!("Not tested: {lacking}. Try a longer run or a higher rate.")
 }
 
 #[cfg(test)]

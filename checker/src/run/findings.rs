@@ -112,7 +112,8 @@ impl Findings {
         };
         let summary = match count {
             1 => first.summary.clone(),
-            n => format!("{} ({} more)", first.summary, n - 1),
+            2 => format!("{} (1 more anomaly)", first.summary),
+            n => format!("{} ({} more anomalies)", first.summary, n - 1),
         };
         CheckResult::invalid(name, summary, kept)
     }
@@ -146,7 +147,7 @@ mod tests {
         }
         let result = findings.into_result("odds", "none");
         assert_eq!(result.verdict, Verdict::Invalid);
-        assert_eq!(result.summary, "number 0 (49 more)");
+        assert_eq!(result.summary, "number 0 (49 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
     }
 
@@ -157,7 +158,7 @@ mod tests {
         findings.note(Anomaly::new("rare", "one"));
         assert_eq!(findings.count(), 51);
         let result = findings.into_result("odds", "none");
-        assert_eq!(result.summary, "number 0 (50 more)");
+        assert_eq!(result.summary, "number 0 (50 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
         assert_eq!(
             result.anomalies.last().map(|a| a.kind.as_str()),

@@ -23,9 +23,11 @@ pub mod lww_register;
 pub mod mv_register;
 mod stats;
 pub mod test_history;
+mod wording;
 
 pub(crate) use check::not_tested;
 pub use check::{Anomaly, CheckResult};
 pub use findings::Findings;
 pub use history::{Completion, HistoryLine, Invocation, OpError, Operation};
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
+pub use wording::display_text;

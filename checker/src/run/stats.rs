@@ -4,47 +4,47 @@ use serde::{Deserialize, Serialize};
 
 use crate::EventKind;
 
-/// How operations ended.
+/// Operation counts by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OpCounts {
-    /// How many began.
+    /// Number of operations invoked.
     pub invoked: u64,
-    /// How many certainly happened.
+    /// Number of operations that succeeded.
     pub ok: u64,
-    /// How many certainly did not happen.
+    /// Number of operations that failed and had no effect.
     pub fail: u64,
-    /// How many may have happened.
+    /// Number of indeterminate operations, which may have taken effect.
     pub info: u64,
 }
 
-/// How many messages there were.
+/// Message counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct MessageCounts {
-    /// All that were sent.
+    /// Total number of messages sent.
     pub all: u64,
-    /// Those from and to clients.
+    /// Messages to or from clients.
     pub clients: u64,
-    /// Those between nodes, and between nodes and services.
+    /// Messages between nodes, or between nodes and services.
     pub servers: u64,
-    /// Those that were lost.
+    /// Messages that were dropped.
     pub dropped: u64,
-    /// `servers` for each operation of a client.
+    /// `servers` divided by the number of client operations.
     pub per_op: f64,
 }
 
-/// Latencies of operations that ended with `ok`; all 0 when there was none.
+/// Latencies of successful operations, in milliseconds. All are 0 if no operation succeeded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LatencyMs {
     /// The median.
     pub p50: f64,
-    /// 95 of 100 took at most so long.
+    /// The 95th percentile.
     pub p95: f64,
-    /// 99 of 100 took at most so long.
+    /// The 99th percentile.
     pub p99: f64,
-    /// The longest.
+    /// The maximum.
     pub max: f64,
 }
 

@@ -79,7 +79,11 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> Pool<T, R> {
                 .map_err(|error| error.to_string());
             let result = output.and_then(|output| {
                 let said = String::from_utf8_lossy(&output.stderr);
-                let why = format!("its worker ended with {}: {}", output.status, said.trim());
+                let why = format!(
+                    "the worker process failed ({}): {}",
+                    output.status,
+                    said.trim()
+                );
                 serde_json::from_slice(&output.stdout).map_err(|_| why)
             });
             (pid, tag, result)
@@ -114,6 +118,8 @@ pub fn join_pool(command: i32, dir: &Path) -> io::Result<File> {
     crate::system::terminate_with_parent()?;
     match getppid().as_raw() == command {
         true => Ok(hold),
-        false => Err(io::Error::other("the command of this worker has ended")),
+        false => Err(io::Error::other(
+            "the parent process of this worker has exited",
+        )),
     }
 }

@@ -43,16 +43,16 @@ pub fn shard_of_environment(
         let names =
             |all: &[(_, &str, _, _)]| all.iter().map(|one| one.1).collect::<Vec<_>>().join(", ");
         return Err(match found.len() {
-            0 => format!("none of these is set: {}", names(&SCHEDULERS)),
-            _ => format!("several of these are set: {}", names(&found)),
+            0 => format!("none of these variables is set: {}", names(&SCHEDULERS)),
+            _ => format!("more than one of these variables is set: {}", names(&found)),
         });
     };
     let number = |name: &str| {
         let text = variable(name).ok_or(format!(
-            "{index} is set, and {name}, the number of shards, is not"
+            "{index} is set, but {name} (the number of shards) is not"
         ))?;
         text.parse::<u32>()
-            .map_err(|_| format!("{name} is `{text}`, which is no number"))
+            .map_err(|_| format!("{name} is `{text}`, which is not a number"))
     };
     // An array of Slurm begins and steps as its user likes.
     let of_slurm = |variable, usual| {
@@ -71,8 +71,8 @@ pub fn shard_of_environment(
         .checked_sub(first)
         .and_then(|at| format!("{}/{of}", u64::from(at / step) + 1).parse().ok());
     shard
-        .map(|shard| (shard, format!("shard {shard}, by {source}")))
-        .ok_or(format!("{source} make no shard"))
+        .map(|shard| (shard, format!("shard {shard}, from {source}")))
+        .ok_or(format!("{source} do not describe a valid shard"))
 }
 
 #[cfg(test)]
@@ -84,7 +84,7 @@ mod tests {
         for (set, expected) in [
             (
                 "CI_NODE_INDEX=1 CI_NODE_TOTAL=4",
-                "shard 1/4, by CI_NODE_INDEX=1",
+                "shard 1/4, from CI_NODE_INDEX=1",
             ),
             ("JOB_COMPLETION_INDEX=1 SPLITBRAIN_SHARDS=4", "shard 2/4"),
             (
@@ -93,11 +93,20 @@ mod tests {
             ),
             (
                 "JOB_COMPLETION_INDEX=1",
-                "SPLITBRAIN_SHARDS, the number of shards, is not",
+                "SPLITBRAIN_SHARDS (the number of shards) is not",
             ),
-            ("CI_NODE_INDEX=0 CI_NODE_TOTAL=4", "make no shard"),
-            ("CIRCLE_NODE_INDEX=4 CIRCLE_NODE_TOTAL=4", "make no shard"),
-            ("CI_NODE_INDEX=1 CI_NODE_TOTAL=4 PARALLEL_SEQ=1", "several"),
+            (
+                "CI_NODE_INDEX=0 CI_NODE_TOTAL=4",
+                "do not describe a valid shard",
+            ),
+            (
+                "CIRCLE_NODE_INDEX=4 CIRCLE_NODE_TOTAL=4",
+                "do not describe a valid shard",
+            ),
+            (
+                "CI_NODE_INDEX=1 CI_NODE_TOTAL=4 PARALLEL_SEQ=1",
+                "more than one",
+            ),
             ("CI_NODE_TOTAL=1", "none"),
         ] {
             let variable = |name: &str| {

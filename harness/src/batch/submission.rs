@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::Verdict;
+use checker::run::display_text;
 use clap::Args;
 use glob::Pattern;
 use serde::{Deserialize, Serialize};
@@ -19,17 +20,17 @@ use crate::supervisor::{
 /// How submissions become programs.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
 pub struct Recipe {
-    /// With --all: the program in a folder, such as 'src/*.py'. By default the only executable
-    /// file, or else main.* or node.*.
+    /// With --all: a glob for each submission's program, such as 'src/*.py'. By default, Splitbrain
+    /// looks for a single executable file, then for main.* or node.*.
     #[arg(long = "program", value_name = "PATTERN", requires = "all", value_parser = |text: &str| Pattern::new(text).map(|_| text.to_owned()))]
     pattern: Option<String>,
 
-    /// With --all: a shell command that runs first, in a copy of each submission. Go, Rust, Java, C
-    /// and C++ are built without it.
+    /// Shell command that builds each submission (with --all). It runs in a copy of the submission.
+    /// Go, Rust, Java, C and C++ programs are built automatically.
     #[arg(long, value_name = "COMMAND", requires = "all")]
     build: Option<String>,
 
-    /// How long a build may take, in seconds.
+    /// Timeout for each build, in seconds.
     #[arg(long, value_name = "S", default_value_t = 120)]
     build_limit: u32,
 }
@@ -122,7 +123,7 @@ impl Recipe {
         };
         copied.map_err(|error| match copy.parent().and_then(Cause::of_full_disk) {
             Some(failure) => machine_failed(&failure),
-            None => no_program(format!("it cannot be read: {error}")),
+            None => no_program(format!("cannot read the submission: {error}")),
         })?;
         match &self.build {
             Some(command) => self.shell(command, copy, copy, "").await,
@@ -212,7 +213,8 @@ impl Recipe {
             Ok(Err(Unfinished { why, output, .. })) => {
                 let log = fs::read(copy.with_file_name("build.stderr.log")).unwrap_or_default();
                 let all = format!("{}\n{}", String::from_utf8_lossy(&log), output.join("\n"));
-                format!("the build failed: {}", first_error(&all).unwrap_or(&why))
+                let why = display_text(&why);
+                format!("the build failed: {}", first_error(&all).unwrap_or(&*why))
             }
             Err(_) => format!(
                 "the build took more than {} s (--build-limit)",
@@ -283,13 +285,13 @@ fn find(dir: &Path, pattern: Option<&str>) -> Result<PathBuf, Unusable> {
     match (&files[..], pattern) {
         ([only], _) => Ok(only.clone()),
         ([], Some(pattern)) => Err(no_program(format!(
-            "no program: no file is called {pattern}"
+            "no program found: no file matches {pattern}"
         ))),
         ([], None) => Err(no_program(
-            "no program: no executable file, main.* or node.*".to_owned(),
+            "no program found: expected an executable file, main.* or node.*".to_owned(),
         )),
         _ => Err(no_program(format!(
-            "several programs: {}; --program says which",
+            "several programs found: {}. Choose one with --program",
             names.join(", ")
         ))),
     }
@@ -309,7 +311,7 @@ mod tests {
             (
                 "main.py node.py",
                 None,
-                "several programs: main.py, node.py",
+                "several programs found: main.py, node.py",
             ),
             ("main.py node.py", Some("n*"), "/node.py"),
             ("report.pdf .hook+", None, "no program"),

@@ -12,8 +12,7 @@ use super::{campaign, check, check_suite, report, serve, store};
 use crate::batch::Recipe;
 use crate::run::Clock;
 
-/// Finds out whether a distributed program is right: runs your node program, alone or in a
-/// cluster, under faults, and judges the answers.
+/// A Jepsen-style test harness and consistency checker with deterministic replay.
 #[derive(Debug, Parser)]
 #[command(
     name = "splitbrain",
@@ -27,15 +26,15 @@ pub(crate) struct Cli {
     #[command(subcommand)]
     pub(super) command: Command,
 
-    /// When to use colours.
-    #[arg(long, value_enum, default_value_t = ColorWhen::Auto, global = true)]
+    /// When to use color.
+    #[arg(long, value_enum, value_name = "WHEN", default_value_t = ColorWhen::Auto, global = true)]
     pub(super) color: ColorWhen,
 
-    /// Say less on stderr: no progress, no hints.
+    /// Do not print progress or hints.
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub(super) quiet: bool,
 
-    /// Print full reports, and log the problems of nodes to stderr as they happen.
+    /// Print full reports and log node problems to stderr as they happen.
     #[arg(short, long, global = true)]
     pub(super) verbose: bool,
 }
@@ -43,84 +42,86 @@ pub(crate) struct Cli {
 /// The commands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Run one workload against one node program, under faults, and judge it.
+    /// Test a node program with one workload, optionally under faults.
     Test(Box<TestArgs>),
-    /// Run a whole suite against one program, or a class, and print the table with points.
+    /// Score a program or a directory of submissions against a suite.
     Grade(Box<GradeArgs>),
-    /// Search for failures: programs, workloads and faults over many seeds.
+    /// Search for failures across many seeds, workloads and faults.
     Campaign(campaign::CampaignArgs),
-    /// Join the shards of a campaign.
+    /// Merge the results of a sharded campaign.
     Merge(campaign::MergeArgs),
-    /// Test a suite with broken and correct variants of a correct program.
+    /// Test a suite against correct and broken programs.
     CheckSuite(check_suite::CheckSuiteArgs),
     /// Run a program as one of the variants of `check-suite`.
     #[command(hide = true)]
     Variant(check_suite::VariantArgs),
-    /// Run a cluster of programs that talk over TCP, disturb their links, and judge what they did.
+    /// Test programs that communicate over TCP, with fault injection.
     Cluster(ClusterArgs),
-    /// Judge a recorded history.
+    /// Check a recorded history against a consistency model.
     Check(check::CheckArgs),
-    /// Do a recorded run again and say whether it is the same, line by line.
+    /// Re-run a recorded test and verify that it reproduces exactly.
     Replay(ReplayArgs),
-    /// Find a smaller run that fails in the same way as a recorded one.
+    /// Reduce a failed run to a smaller one that fails the same way.
     Shrink(ShrinkArgs),
-    /// Write pages and other formats of earlier results, or compare two.
+    /// Generate reports from saved results, or compare two results.
     Report(report::ReportArgs),
-    /// Browse the results on this machine.
+    /// Start a local web server for browsing saved results.
     Serve(serve::ServeArgs),
-    /// Remove old results, by age, number or size.
+    /// Delete old results by age, count or total size.
     Prune(store::PruneArgs),
-    /// One job of a campaign or a class.
+    /// Run one job of a campaign or of `grade --all`.
     #[command(hide = true)]
     Worker { command: i32, dir: PathBuf },
-    /// List what there is.
+    /// List workloads, suites, faults, models or past runs.
     List {
-        /// What to list.
-        #[arg(value_enum)]
+        /// The kind of item to list.
+        #[arg(value_enum, value_name = "KIND")]
         what: ListWhat,
         #[command(flatten)]
         filters: store::RunFilters,
     },
-    /// Say what an anomaly means, with a small example, or what a workload demands.
+    /// Explain an anomaly, workload, model, consistency level or fault.
     Explain {
-        /// The anomaly's name, as it stands in a verdict; or a workload.
+        /// An anomaly, workload, model, consistency level or fault.
         name: String,
-        /// Print the file of a workload, to copy and change it.
+        /// Print the workload's TOML file for use as a template.
         #[arg(long)]
         file: bool,
     },
-    /// Be a reference node, on stdin and stdout or over HTTP, or one that is broken on purpose.
+    /// Run a built-in reference node, optionally with an injected bug.
     Node {
-        /// Which node: one of `splitbrain list nodes`.
+        /// The node to run (see `splitbrain list nodes`).
         name: String,
-        /// What shall be broken: one of `splitbrain list bugs`.
+        /// Bug to inject (see `splitbrain list bugs`).
         #[arg(long)]
         bug: Option<String>,
     },
-    /// Write a starter node that answers `init` and nothing else.
+    /// Create a starter node for a workload.
     New {
-        /// python, go, javascript or rust; or labrpc, the adapter for a raft.go of MIT 6.5840.
+        /// python, go, javascript, rust or labrpc.
+        ///
+        /// labrpc is an adapter for raft.go from the MIT 6.5840 labs.
         language: String,
-        /// The workload that it will be for: one of `splitbrain list workloads`, or a file.
+        /// A workload name (see `splitbrain list workloads`) or file.
         workload: String,
-        /// Where to write it; the workload's name by default.
+        /// Directory to create [default: the workload's name]
         dir: Option<PathBuf>,
     },
-    /// Say what this machine allows, and how to get what it lacks.
+    /// Check support for virtual time, sandboxing and node languages.
     Doctor,
-    /// Print a machine-readable schema.
+    /// Print the JSON Schema of a result document or an input file.
     Schema {
-        /// Which document it describes.
+        /// The document or file type.
         #[arg(value_enum)]
         name: SchemaName,
     },
-    /// Print a script that completes commands and flags in a shell.
+    /// Print a shell completion script.
     Completions {
-        /// Which shell.
+        /// The target shell.
         #[arg(value_enum)]
         shell: Shell,
     },
-    /// Print the manual page, in roff.
+    /// Print the man page in roff format.
     Man,
 }
 
@@ -131,20 +132,20 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(super) run: RunFlags,
 
-    /// Run this many times, with seed after seed, until a run is not valid. The JSON document then
-    /// has all runs.
+    /// Run up to N times with different seeds, stopping at the first run that does not pass. The
+    /// JSON output includes every run.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) test_count: u32,
 
-    /// Show what nodes write to stderr.
+    /// Print the last lines of each node's stderr after the run.
     #[arg(long)]
     pub(super) log_stderr: bool,
 
-    /// Show every message as it is sent.
+    /// Log every message when it is sent.
     #[arg(long)]
     pub(super) log_net_send: bool,
 
-    /// Show every message as it is delivered.
+    /// Log every message when it is delivered.
     #[arg(long)]
     pub(super) log_net_recv: bool,
 
@@ -156,28 +157,32 @@ pub(crate) struct TestArgs {
 /// `splitbrain grade`.
 #[derive(Debug, Args)]
 pub(crate) struct GradeArgs {
-    /// One of `splitbrain list suites`, or the path of a suite or of a workload file.
+    /// A suite name (see `splitbrain list suites`) or a TOML file.
+    ///
+    /// You can also pass a workload name or workload file.
     pub(super) suite: String,
 
-    /// Run only this item, by its id in the table; can be given several times.
+    /// Run only this item (repeatable).
     #[arg(long, value_name = "ID")]
     pub(super) item: Vec<String>,
 
-    /// Show everything about every item that failed, instead of each cause once.
+    /// Show every failed item in full.
+    ///
+    /// By default, each distinct failure is shown once.
     #[arg(long)]
     pub(super) full: bool,
 
-    /// The directory with the programs that items name, or with those of a cluster. Nothing is
-    /// written in it. With --bin, that program runs in the place of all of a cluster that are not
-    /// in the foreground.
+    /// Directory of programs, used by clusters and by items that specify their own program.
+    /// DIR is never modified. If you also pass --bin, its program replaces the cluster's background
+    /// processes.
     #[arg(long, value_name = "DIR")]
     pub(super) dir: Option<PathBuf>,
 
-    /// Grade every file and folder in this directory as one submission.
+    /// Grade each file or folder in DIR as one submission.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir", "full"])]
     pub(super) all: Option<PathBuf>,
 
-    /// With --all: how many submissions at a time; by default one for each processor.
+    /// With --all: number of submissions to grade in parallel [default: one per CPU]
     #[arg(short, long, value_name = "N", requires = "all", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(super) jobs: Option<u16>,
 
@@ -195,33 +200,38 @@ pub(crate) struct GradeArgs {
 /// `splitbrain cluster`.
 #[derive(Debug, Args)]
 pub(crate) struct ClusterArgs {
-    /// One of `splitbrain list scenarios`, or the path of a scenario file.
+    /// A scenario name (see `splitbrain list scenarios`) or file.
     pub(super) scenario: String,
 
-    /// The directory with the programs, each in the directory that the scenario names. It is
-    /// copied; nothing is written in it. By default it is this one, if anything in it is needed.
+    /// Directory of programs [default: .]
+    ///
+    /// The scenario specifies a subdirectory for each program. The programs run in a copy of DIR,
+    /// so the original is never modified.
     #[arg(long, value_name = "DIR")]
     pub(super) dir: Option<PathBuf>,
 
-    /// A program to run in the place of all that run in the background, each in a directory of its
-    /// own; nothing is built then.
+    /// Run this program in place of every background process.
+    ///
+    /// Each instance gets its own directory, and build steps are skipped.
     #[arg(long, value_name = "PATH")]
     pub(super) bin: Option<PathBuf>,
 
-    /// Arguments for the program of --bin.
+    /// Arguments for the --bin program.
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
     pub(super) args: Vec<String>,
 
-    /// Decides which connections a lossy link loses and what clients ask: a number, 0x..., or a git
-    /// hash.
+    /// Random seed (decimal, hex or a git hash).
+    ///
+    /// The seed determines which requests the clients send and which connections a lossy link
+    /// drops.
     #[arg(long)]
     pub(super) seed: Option<workloads::random::Seed>,
 
-    /// Write the run directory here instead of below runs/.
+    /// Write the results to DIR instead of under runs/.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
 
-    /// How the result is printed.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 
@@ -236,25 +246,29 @@ pub(crate) struct ClusterArgs {
 /// `splitbrain replay`.
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {
-    /// The directory of a run, as below runs/ (runs/latest), its verdict.json, or the file of
-    /// `report --bundle`.
-    pub(super) run: PathBuf,
+    /// The run to replay [default: runs/latest]
+    ///
+    /// RUN can be a run directory, its verdict.json, or a bundle from `report --bundle`.
+    pub(super) run: Option<PathBuf>,
 
-    /// The program, if it is not where it was; a run in one file needs it.
+    /// Run this program instead of the recorded one.
+    ///
+    /// Use this option to replay a bundle or a run whose program has moved.
     #[arg(long, value_name = "PATH")]
     pub(super) bin: Option<PathBuf>,
 
-    /// Arguments for the program of --bin.
+    /// Arguments for the --bin program.
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
     pub(super) args: Vec<String>,
 
-    /// Write the replay here and keep it. By default it stands beside the run, and is removed when
-    /// it is the same.
+    /// Write the replay to DIR and keep it.
+    ///
+    /// By default, the replay is written next to the original run and deleted if the two match.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
 
-    /// Which clock the replay has; in real time it cannot be the same.
-    #[arg(long, value_enum, default_value_t = Time::Auto)]
+    /// Clock to use. An exact replay requires virtual time.
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = Time::Auto)]
     pub(super) time: Time,
 
     /// How long a run may take.
@@ -265,30 +279,32 @@ pub(crate) struct ReplayArgs {
 /// `splitbrain shrink`.
 #[derive(Debug, Args)]
 pub(crate) struct ShrinkArgs {
-    /// The directory of a run that is invalid, or its verdict.json.
-    pub(super) run: PathBuf,
+    /// The failed run to shrink [default: runs/latest]
+    ///
+    /// RUN can be a run directory or its verdict.json.
+    pub(super) run: Option<PathBuf>,
 
     /// Run this program instead of the recorded one.
     #[arg(long, value_name = "PATH")]
     pub(super) bin: Option<PathBuf>,
 
-    /// Arguments for that program.
+    /// Arguments for the --bin program.
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
     pub(super) args: Vec<String>,
 
-    /// Write the smallest run here instead of beside the run, as RUN-shrunk.
+    /// Write the shrunk run to DIR [default: RUN-shrunk]
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
 
-    /// Try at most this many smaller runs.
+    /// Maximum number of runs to try.
     #[arg(long, value_name = "N", default_value_t = 500)]
     pub(super) max_runs: u32,
 
-    /// Try for at most this many seconds.
+    /// Maximum search time in seconds.
     #[arg(long, value_name = "S", default_value_t = 300)]
     pub(super) max_seconds: u64,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 
@@ -300,7 +316,9 @@ pub(crate) struct ShrinkArgs {
 /// What `test` and `grade` share.
 #[derive(Debug, Args)]
 pub(crate) struct ProgramArgs {
-    /// The node program; every node runs it in a directory of its own.
+    /// The node program.
+    ///
+    /// Each node runs in its own working directory.
     #[arg(long, value_name = "PATH")]
     pub(super) bin: Option<PathBuf>,
 
@@ -308,26 +326,28 @@ pub(crate) struct ProgramArgs {
     #[arg(last = true, value_name = "ARGS")]
     pub(super) args: Vec<String>,
 
-    /// The seed that decides operations and faults: a number, 0x..., or a git hash. Drawn and
-    /// printed when it is not given.
+    /// Random seed [default: chosen at random]
+    ///
+    /// The same seed generates the same operations and faults. SEED can be a decimal number, a hex
+    /// number (0x...) or a git hash.
     #[arg(long, value_name = "SEED")]
     pub(super) seed: Option<workloads::random::Seed>,
 
-    /// Write the run directory here instead of below runs/.
+    /// Write the results to DIR instead of under runs/.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 
-    /// Which clock runs have. In virtual time a minute takes about a second, and the same seed
-    /// gives the same bytes; transcripts run in real time.
-    #[arg(long, value_enum, default_value_t = Time::Auto)]
+    /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
+    /// time if it is available. Transcript items always run in real time.
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = Time::Auto)]
     pub(super) time: Time,
 
-    /// Do every run twice and say whether it was the same; a run that was not is not valid but
-    /// unknown (virtual time only).
+    /// Execute each run twice to verify that it is deterministic (virtual time only). A passing run
+    /// is reported as UNKNOWN if the second execution differs.
     #[arg(long)]
     pub(super) verify: bool,
 
@@ -339,10 +359,10 @@ pub(crate) struct ProgramArgs {
     pub(super) reports: ReportFlags,
 }
 
-/// What to print on stdout.
+/// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// Tables and sentences.
+    /// Human-readable text.
     Human,
     /// One JSON document.
     Json,
@@ -351,11 +371,11 @@ pub(crate) enum Format {
 /// Which clock runs have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Time {
-    /// Virtual if this machine allows it.
+    /// Virtual time if this machine supports it, otherwise real time.
     Auto,
-    /// One that stands still while nodes compute.
+    /// Simulated clock: deterministic, skips idle time.
     Virtual,
-    /// The machine's.
+    /// The system clock.
     Real,
 }
 
@@ -372,23 +392,25 @@ impl Time {
 /// What `list` lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ListWhat {
-    /// What can be tested.
+    /// Workloads for `test -w`.
     Workloads,
-    /// What the nemesis can do.
+    /// Faults for `test --nemesis`.
     Faults,
-    /// What can be graded.
+    /// Suites for `grade`.
     Suites,
-    /// Clusters of programs over TCP.
+    /// Scenarios for `cluster`.
     Scenarios,
-    /// The reference nodes.
+    /// Models for `check --model`, with their consistency levels.
+    Models,
+    /// Reference nodes for `node`.
     Nodes,
-    /// What can be broken in them.
+    /// Bugs for `node --bug`.
     Bugs,
-    /// The error codes of the protocol.
+    /// Protocol error codes.
     Errors,
-    /// What can be found wrong.
+    /// Anomalies that checks can report.
     Anomalies,
-    /// The runs below runs/.
+    /// Past runs under runs/.
     Runs,
 }
 
@@ -419,7 +441,7 @@ pub(crate) enum SchemaName {
     Workload,
 }
 
-/// When to use colours.
+/// When to use color.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ColorWhen {
     /// On a terminal, unless `NO_COLOR` is set.

@@ -30,39 +30,46 @@ use crate::supervisor::Program;
 /// `splitbrain check-suite`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckSuiteArgs {
-    /// One of `splitbrain list suites`, or the path of a suite or of a workload file.
+    /// A suite name (see `splitbrain list suites`) or a TOML file.
+    ///
+    /// You can also pass a workload name or workload file.
     suite: String,
 
-    /// A correct program. For a built-in workload, the default is its reference node.
+    /// Program that is known to be correct [default: the reference node]
+    ///
+    /// Only built-in workloads have a reference node.
     #[arg(long, value_name = "PATH")]
     bin: Option<PathBuf>,
 
-    /// Arguments for it.
+    /// Arguments for the --bin program.
     #[arg(last = true, value_name = "ARGS", requires = "bin")]
     args: Vec<String>,
 
-    /// A directory of correct programs, for clusters and for items that name their program.
+    /// Directory containing the correct programs, used by clusters and by items that specify their
+    /// own program.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 
-    /// A variant to derive from the correct program, or `all`; may be repeated. Without --variant
-    /// and --broken, all variants and the bugs in the workload's file are graded.
+    /// Variant of the correct program to grade, or `all` (repeatable). Without --variant or
+    /// --broken, all variants are graded, along with the bugs listed in the workload file.
     #[arg(long, value_name = "NAME", value_parser = variant_names())]
     variant: Vec<String>,
 
-    /// A broken program with its arguments, or a directory of programs; may be repeated.
+    /// A program that the suite must reject (repeatable).
+    ///
+    /// Pass either a command line or a directory of programs.
     #[arg(long, value_name = "COMMAND")]
     broken: Vec<String>,
 
-    /// Stop grading a variant at the first item that it fails.
+    /// Stop grading a variant at its first failed item.
     #[arg(long)]
     quick: bool,
 
-    /// The seed of all gradings.
+    /// Random seed, shared by all variants.
     #[arg(long)]
     seed: Option<Seed>,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
 
@@ -170,7 +177,10 @@ impl Check<'_> {
             let mut request = request.clone();
             request.dir.clone_from(&self.dir);
             if let Some(start) = check_start(&request, stop).await {
-                let message = format!("{name} shows nothing about the suite: {}", start.summary);
+                let message = format!(
+                    "cannot check the suite, because {name} failed at startup: {}",
+                    start.summary
+                );
                 return Err(Failure::usage(message));
             }
         }
@@ -213,7 +223,7 @@ impl Check<'_> {
         }
         if mutants.is_empty() {
             return Err(Failure::usage(
-                "--broken DIR is missing: a directory like --dir, with broken programs",
+                "missing --broken DIR: specify a directory of broken programs, laid out like --dir",
             ));
         }
         Ok(mutants)

@@ -51,7 +51,7 @@ pub(super) fn run(
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned(),
-        grade: without_grade("was not run"),
+        grade: without_grade("not run"),
     });
     let mut class = ClassDocument {
         schema: ClassDocument::SCHEMA.to_owned(),
@@ -104,8 +104,12 @@ pub(super) fn run(
 
 /// The submissions by name. Hidden files are none, nor is the directory of the results.
 fn entries(all: &Path, results: &Path) -> Result<Vec<PathBuf>, Failure> {
-    let unreadable =
-        |error| Failure::new(Exit::NoInput, format!("{} (--all): {error}", all.display()));
+    let unreadable = |error| {
+        Failure::new(
+            Exit::NoInput,
+            format!("cannot read the --all directory {}: {error}", all.display()),
+        )
+    };
     let results = std::path::absolute(results)?;
     let visible = all
         .read_dir()
@@ -122,7 +126,7 @@ fn entries(all: &Path, results: &Path) -> Result<Vec<PathBuf>, Failure> {
     match entries.is_empty() {
         true => Err(Failure::new(
             Exit::NothingToRun,
-            format!("{} has no submissions", all.display()),
+            format!("no submissions found in {}", all.display()),
         )),
         false => Ok(entries),
     }
@@ -136,7 +140,7 @@ fn prepare(
 ) -> Result<Pool<usize, GradeDocument>, Failure> {
     if dir.join(SUBMISSIONS).exists() && !dir.join(CLASS).exists() {
         let error = format!(
-            "{} has a folder {SUBMISSIONS} of its own: choose another --out",
+            "{} already contains an unrelated `{SUBMISSIONS}` directory. Choose another --out.",
             dir.display()
         );
         return Err(Failure::new(Exit::CannotCreate, error));
@@ -163,6 +167,7 @@ fn job(args: &GradeArgs, subject: &Subject, submission: &Path, dir: PathBuf) -> 
     Job {
         dir,
         seed: subject.seed,
+        given_seed: results::seed::given(),
         clock: subject.clock,
         limits: args.program.limits.clone(),
         task: Task::Grade(Box::new(task)),

@@ -4,9 +4,7 @@ use std::path::{Path, PathBuf};
 
 use results::outcome::Outcome;
 use results::{Exit, VerdictDocument};
-use workloads::options::unknown;
 use workloads::scenario::{BUILT_IN, Scenario, built_in};
-use workloads::toml_file::FileErrors;
 use workloads::workload_file::is_workload;
 
 use super::args::ClusterArgs;
@@ -72,13 +70,13 @@ pub(super) fn check_dir(dir: &Path) -> Result<(), Failure> {
     if dir.is_dir() {
         return Ok(());
     }
-    let what = format!("{}: there is no such directory (--dir)", dir.display());
+    let what = format!("--dir {}: no such directory", dir.display());
     Err(Failure::new(Exit::NoInput, what))
 }
 
 fn show(verdict: &VerdictDocument, args: &ClusterArgs, output: &Output) -> Result<(), Failure> {
     let (points, of) = points_of(verdict);
-    let table = format!("{}{points} of {of} points\n", output.report(verdict));
+    let table = format!("{}Points:   {points} of {of}\n", output.report(verdict));
     args.reports
         .conclude(&Outcome::of_run(verdict), &table, args.format, output)
 }
@@ -92,10 +90,7 @@ pub(super) fn load(name: &str, more: &str) -> Result<Scenario, Failure> {
         Some(scenario) => scenario.text.to_owned(),
         None if !is_path && !path.is_file() => {
             let known = BUILT_IN.iter().map(|scenario| scenario.name);
-            let text = unknown("scenario", name, known);
-            return Err(Failure::usage(format!(
-                "{text} A scenario file is named by its path: ./{name}.toml"
-            )));
+            return Err(super::names::not_built_in(name, "scenario", known));
         }
         None => std::fs::read_to_string(path)
             .map_err(|e| Failure::new(Exit::NoInput, format!("{}: {e}", path.display())))?,
@@ -110,11 +105,8 @@ pub(super) fn load(name: &str, more: &str) -> Result<Scenario, Failure> {
     };
     let base = path.parent().unwrap_or(Path::new(""));
     let find = |name: &str| workload::find(base, name).map_err(|failure| failure.message);
-    Scenario::parse_with(&format!("{text}\n{more}"), &find).map_err(|errors| broken(name, &errors))
-}
-
-fn broken(name: &str, errors: &FileErrors) -> Failure {
-    Failure::new(Exit::Config, format!("{name} is no scenario:\n\n{errors}"))
+    Scenario::parse_with(&format!("{text}\n{more}"), &find)
+        .map_err(|errors| Failure::invalid_file("scenario", name, &errors))
 }
 
 impl From<ClusterError> for Failure {

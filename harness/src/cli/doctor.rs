@@ -28,7 +28,7 @@ pub(super) fn run(output: &Output) -> Result<Exit, Failure> {
             .iter()
             .map(|(program, package)| interpreter(program, package)),
     );
-    output.print(&output.list(["what", "here"], &rows))?;
+    output.print(&output.list(["feature", "status"], &rows))?;
     Ok(Exit::Valid)
 }
 
@@ -41,41 +41,41 @@ fn time() -> Vec<(String, String)> {
     let abilities = match vtime::probe() {
         Ok(abilities) => abilities,
         Err(vtime::Error::Unavailable { what, hint }) => {
-            let means = "real only: a run takes as long as it lasts, and a seed does not repeat it, \
-                         as replay and shrink need; there is no --nemesis skew";
+            let means = "real time only. Runs take their full duration and are not deterministic, \
+                         so replay and shrink are unreliable. --nemesis skew is unavailable.";
             return vec![row("time", means), row("", &what), row("", &hint)];
         }
-        Err(error) => return vec![row("time", &format!("real only: {error}"))],
+        Err(error) => return vec![row("time", &format!("real time only: {error}"))],
     };
     let exact = abilities.fixed_addresses && abilities.hides_time_stamp;
     let level = if exact {
-        "virtual, exact"
+        "virtual time with exact replay"
     } else {
-        "virtual, not exact"
+        "virtual time, but replay may not be exact"
     };
     let mut rows = vec![row("time", level)];
     if !abilities.fixed_addresses {
         rows.push(row(
             "",
-            "programs that show addresses of memory (many in Node.js and Ruby) do not \
-                           repeat; in Docker add --security-opt seccomp=unconfined",
+            "Programs that depend on memory addresses (common in Node.js and Ruby) are not \
+             deterministic. In Docker, add --security-opt seccomp=unconfined.",
         ));
     }
     if !abilities.hides_time_stamp {
         rows.push(row(
             "",
-            "programs that read the processor's time stamp do not repeat (many in Go)",
+            "Programs that read the CPU timestamp counter (common in Go) are not deterministic.",
         ));
     }
     if !abilities.hides_random_numbers {
         rows.push(row(
             "",
-            "programs that use the processor's random numbers (RDRAND, as C++'s \
-                           std::random_device does) do not repeat: this processor cannot hide them",
+            "Programs that use RDRAND (such as C++ std::random_device) are not deterministic, \
+             because Splitbrain cannot disable RDRAND on this CPU.",
         ));
     }
     if !abilities.looks_from_outside {
-        rows.push(row("", "somewhat slower: pidfd_getfd is forbidden here"));
+        rows.push(row("", "Runs are slower because pidfd_getfd is blocked."));
     }
     rows
 }
@@ -88,34 +88,35 @@ fn sandbox() -> Vec<(String, String)> {
         &crate::confine::described(layers, false).to_string(),
     );
     if !sandbox::EXISTS {
-        let means = "this system has none: programs have your rights, and no limits of memory, \
-                     processes or files. Run those of strangers in a Linux container";
+        let means = "This system has no sandbox. Programs run with your permissions and without \
+                     memory, process or file limits. Use a Linux container to run untrusted code.";
         return vec![level, row("", means)];
     }
     let is_open = |what| layers.open().contains(&what);
     let advice = [
         (
             !layers.namespaces,
-            "no namespaces: they need Linux 5.12; in Docker add --security-opt \
-             seccomp=unconfined --security-opt systempaths=unconfined --security-opt \
-             apparmor=unconfined; on Ubuntu \
-             sysctl kernel.apparmor_restrict_unprivileged_userns=0",
+            "Namespaces are unavailable (Linux 5.12 or later is required). In Docker, add \
+             --security-opt seccomp=unconfined --security-opt systempaths=unconfined \
+             --security-opt apparmor=unconfined. On Ubuntu, run \
+             `sysctl kernel.apparmor_restrict_unprivileged_userns=0`.",
         ),
         (
             is_open("files"),
-            "files are open: Landlock closes them from Linux 6.2 on, if lsm= of the kernel names it",
+            "File access is not restricted. File restrictions require Linux 6.2 or later with \
+             Landlock enabled in the lsm= kernel parameter.",
         ),
         (
             is_open("signals"),
-            "programs can kill other processes: Landlock prevents it from Linux 6.12 on",
+            "Programs can kill other processes. Landlock prevents this on Linux 6.12 or later.",
         ),
         (
             is_open("process-count"),
-            "the limit of processes does not bind root: run as another user",
+            "The process limit does not apply to root. Run as another user.",
         ),
         (
             !layers.seccomp,
-            "no seccomp: sockets and key rings are open",
+            "seccomp is unavailable, so sockets and keyrings are not restricted.",
         ),
     ];
     let lacking = advice
@@ -131,14 +132,14 @@ fn orphans() -> Vec<(String, String)> {
         system::adopt_orphans(),
         Process::read(nix::unistd::getpid()),
     ) {
-        (Err(error), _) => &format!("children of nodes that detach may survive: {error}"),
-        (_, None) => "children of nodes may survive: processes cannot be listed (/proc, ps)",
-        _ if system::IS_LINUX => "children of nodes are found and killed, also those that detach",
-        _ => "children of nodes are found and killed; one that detaches, if ps shows its variables",
+        (Err(error), _) => &format!("detached child processes may outlive a run: {error}"),
+        (_, None) => "child processes may outlive a run: cannot list processes (/proc, ps)",
+        _ if system::IS_LINUX => "child processes are cleaned up, including detached ones",
+        _ => "child processes are cleaned up (detached ones only if ps shows their environment)",
     };
     let lacking = [
-        "after a SIGKILL to Splitbrain nodes run on, until they read the end of their stdin",
-        "--cpu-limit does not count the children of a node that have ended",
+        "If Splitbrain is killed with SIGKILL, nodes keep running until they read EOF on stdin.",
+        "--cpu-limit does not count child processes that have already exited.",
     ];
     let lacking = lacking.into_iter().filter(|_| !system::IS_LINUX);
     let lacking = lacking.map(|what| row("", what));
@@ -169,9 +170,9 @@ fn interpreter(program: &str, package: &str) -> (String, String) {
     let text = match version {
         Ok(out) if out.status.success() => String::from_utf8_lossy(&out.stdout).trim().to_owned(),
         _ if std::env::consts::OS == "macos" => {
-            format!("not here; programs that need it: brew install {program}")
+            format!("not installed (optional): brew install {program}")
         }
-        _ => format!("not here; programs that need it: apt-get install {package}"),
+        _ => format!("not installed (optional): apt-get install {package}"),
     };
     (program.to_owned(), text)
 }

@@ -53,7 +53,7 @@ pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
     let _hold = Hold::take(&request.dir)?;
     let (reports, so_far) = (
         &args.program.reports,
-        ungraded(&suite, Verdict::Unknown, "", "was not run"),
+        ungraded(&suite, Verdict::Unknown, "", "not run"),
     );
     reports.write_early(&so_far)?;
     super::runtime()?.block_on(async {
@@ -126,7 +126,7 @@ impl GradeWatcher for Watcher<'_> {
         self.progress = None;
         if self.output.verbose {
             self.output
-                .say(&format!("{}: {}", result.id, result.verdict));
+                .say(&format!("{}: {}", result.id, result.verdict.label()));
         }
     }
 }

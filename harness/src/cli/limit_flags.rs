@@ -10,13 +10,14 @@ use crate::stop::Budget;
 /// then.
 #[derive(Debug, Args, Clone, serde::Serialize, serde::Deserialize)]
 pub(crate) struct LimitFlags {
-    /// End a run after this many seconds. [default: 300 and twice its time limit]
+    /// Stop a run after S seconds of real time [default: 300 plus twice the run's time limit]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
     wall_limit: Option<u64>,
 
-    /// End a run when a node has had this many seconds of processor time. Half of it without a
-    /// system call while a request waits is an endless loop. [default: 60 and twice the run's time
-    /// limit; the request's timeout for an endless loop]
+    /// Stop a run when a node has used S seconds of CPU time [default: 60 plus twice the run's time
+    /// limit]. If a node computes for S/2 seconds without making a system call while a request is
+    /// pending, it is reported as stuck in an infinite loop. Without this option, the request
+    /// timeout is used instead of S/2.
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
     cpu_limit: Option<u64>,
 

@@ -1,30 +1,34 @@
 //! `splitbrain list`: what there is, as two columns.
 
+use checker::judge::{Guarantee, ModelKind};
 use nodes::quorum;
 use results::Exit;
 use workloads::options::Fault;
 use workloads::{built_in_workloads, scenario};
 
-use super::Failure;
 use super::args::{Format, ListWhat};
 use super::output::{Output, Row};
 use super::store::{self, RunFilters};
+use super::{Failure, concepts};
 
 pub(super) fn run(what: ListWhat, filters: &RunFilters, output: &Output) -> Result<Exit, Failure> {
+    if filters.format == Format::Json && what != ListWhat::Runs {
+        return Err(Failure::usage(
+            "--format json is only supported by `list runs`",
+        ));
+    }
     let (head, rows) = match what {
-        ListWhat::Workloads => (["workload", "what it tests"], workloads()),
-        ListWhat::Faults => (["fault", "what it does"], faults()),
-        ListWhat::Suites => (["suite", "what it grades"], suites()?),
-        ListWhat::Scenarios => (["scenario", "what it demands"], scenarios()?),
-        ListWhat::Nodes => (["node", "what it does"], nodes()),
-        ListWhat::Bugs => (["bug", "what is wrong"], bugs()),
-        ListWhat::Errors => (["error", "when to answer it"], errors()),
-        ListWhat::Anomalies => (["anomaly", "what it means"], super::explain::all()),
+        ListWhat::Workloads => (["workload", "description"], workloads()),
+        ListWhat::Faults => (["fault", "description"], faults()),
+        ListWhat::Suites => (["suite", "description"], suites()?),
+        ListWhat::Scenarios => (["scenario", "description"], scenarios()?),
+        ListWhat::Nodes => (["node", "description"], nodes()),
+        ListWhat::Bugs => (["bug", "description"], bugs()),
+        ListWhat::Errors => (["error", "description"], errors()),
+        ListWhat::Anomalies => (["anomaly", "description"], super::explain::all()),
+        ListWhat::Models => return output.print(&models(output)).map(|()| Exit::Valid),
         ListWhat::Runs => return store::list(filters, output),
     };
-    if filters.format == Format::Json {
-        return Err(Failure::usage("only `list runs` has a JSON document"));
-    }
     output.print(&output.list(head, &rows))?;
     Ok(Exit::Valid)
 }
@@ -39,6 +43,27 @@ fn workloads() -> Vec<Row> {
 
 fn faults() -> Vec<Row> {
     Fault::ALL.iter().map(|f| row(f.word(), f.doc())).collect()
+}
+
+/// The table of models. The two long lists of levels follow it, to keep its rows short.
+fn models(output: &Output) -> String {
+    let levels = |model| concepts::level_names(Guarantee::levels(model).iter().copied());
+    let rows = ModelKind::ALL.map(|model| {
+        let levels = match model {
+            _ if model.has_levels() => "all register levels".to_owned(),
+            _ if model.is_transactional() => "all isolation levels".to_owned(),
+            _ => levels(model),
+        };
+        vec![model.word().to_owned(), levels, model.meaning().to_owned()]
+    });
+    let footnote = |name, model| output.paragraph(&format!("{name} levels: {}", levels(model)));
+    [
+        output.table(&["model", "consistency levels", "description"], &rows),
+        footnote("Register", ModelKind::Register),
+        footnote("Isolation", ModelKind::ListAppend),
+        "Run `splitbrain explain NAME` for details on a model or a consistency level.\n".to_owned(),
+    ]
+    .join("\n")
 }
 
 fn scenarios() -> Result<Vec<Row>, Failure> {
@@ -63,10 +88,10 @@ fn nodes() -> Vec<Row> {
     let stdio = nodes::NODES.iter().map(|n| row(n.name, n.title));
     let in_python = built_in_workloads().filter(|w| nodes::exercise_program(w.name).is_some());
     stdio
-        .chain(in_python.map(|w| row(w.name, format!("{} (needs python3)", w.title))))
+        .chain(in_python.map(|w| row(w.name, format!("{} (requires python3)", w.title))))
         .chain([row(
             super::node::YES_MAN,
-            "Acknowledges every request and does nothing",
+            "Acknowledges every request without acting on it",
         )])
         .chain(quorum::PROGRAMS.map(|(name, title)| row(name, title)))
         .collect()

@@ -9,15 +9,18 @@ mod check;
 mod check_suite;
 mod class;
 mod cluster;
+mod concepts;
 mod doctor;
 mod explain;
 mod grade;
+mod help;
 mod interrupt;
 mod level_name;
 mod limit_flags;
 mod list;
 mod manual;
 mod model_name;
+mod names;
 mod new;
 mod node;
 mod output;
@@ -38,9 +41,10 @@ mod workload;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{ArgMatches, FromArgMatches};
 use results::Exit;
 use results::render::SerializeError;
+use workloads::toml_file::FileErrors;
 
 use args::{Cli, Command};
 
@@ -66,6 +70,12 @@ impl Failure {
 
     fn usage(message: impl Into<String>) -> Self {
         Self::new(Exit::Usage, message)
+    }
+
+    /// A workload, suite, scenario or campaign file that failed validation.
+    fn invalid_file(kind: &str, name: &str, errors: &FileErrors) -> Self {
+        let message = format!("invalid {kind} file {name}:\n\n{errors}");
+        Self::new(Exit::Config, message)
     }
 }
 
@@ -104,7 +114,9 @@ fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
 #[must_use]
 pub fn main() -> ExitCode {
     // Usage errors end here with code 2, help and version with 0.
-    let cli = Cli::parse();
+    let matches = help::get_matches();
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    remember_seed(&matches);
     cli.color.apply();
     let exit = match run(&cli) {
         Ok(exit) => exit,
@@ -117,6 +129,15 @@ pub fn main() -> ExitCode {
         }
     };
     exit.into()
+}
+
+/// Records how `--seed` was written, so that output uses the same notation.
+fn remember_seed(matches: &ArgMatches) {
+    let command = matches.subcommand().map(|(_, command)| command);
+    let values = command.and_then(|command| command.try_get_raw("seed").ok().flatten());
+    if let Some(text) = values.and_then(|mut values| values.next_back()) {
+        results::seed::set_given(&text.to_string_lossy());
+    }
 }
 
 /// Sets up the sandbox, if the command runs programs.
@@ -136,7 +157,7 @@ fn confine(command: &Command, output: &output::Output) -> Result<(), Failure> {
     if matches!(command, Command::Campaign(_))
         || matches!(command, Command::Grade(args) if args.all.is_some())
     {
-        output.say(&format!("sandbox: {}", crate::confine::confinement(false)));
+        output.say(&format!("Sandbox: {}", crate::confine::confinement(false)));
     }
     Ok(())
 }

@@ -21,8 +21,8 @@ pub(super) fn run(
         .copied();
     let language = starters::language(language)
         .ok_or_else(|| Failure::usage(unknown("language", language, names)))?;
-    let named = workload;
-    let workload = workload::find(Path::new(""), named)?;
+    let workload = workload::from_argument(workload)?;
+    let named = workload.options.workload.as_str();
     let (messages, whole) = (
         workload::messages(workload, output),
         workload::task(workload, output),
@@ -40,7 +40,7 @@ pub(super) fn run(
     let mut files = starters::write(language, &called, task, dir).map_err(|e| match e.kind() {
         std::io::ErrorKind::AlreadyExists => Failure::new(
             Exit::CannotCreate,
-            format!("{e}; nothing was written. Choose another directory."),
+            format!("{e}. No files were written. Choose another directory."),
         ),
         _ => Failure::new(Exit::CannotCreate, format!("{}: {e}", dir.display())),
     })?;
@@ -56,7 +56,7 @@ pub(super) fn run(
         text.push_str(&format!("{}\n", file.display()));
     }
     output.print(&text)?;
-    output.say("\nNext:");
+    output.say("\nNext steps:");
     output.say(&format!("  cd {}", dir.display()));
     if let Some(build) = language.build {
         output.say(&format!("  {build}"));

@@ -42,6 +42,7 @@ fn bugs_of(name: &str) -> &'static [Bug] {
 }
 
 pub(super) fn run(name: &str, bug: Option<&str>) -> Result<Exit, Failure> {
+    let name = super::names::workload(name);
     match name {
         QUORUM_KV => over_http(run_replica(bug), name, bug),
         QUORUM_CLIENT if bug.is_none() => over_http(run_client(), name, bug),
@@ -76,7 +77,7 @@ fn in_python(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, Failu
         .exec();
     Err(Failure::new(
         Exit::Config,
-        format!("the node {name} needs python3: {error}"),
+        format!("cannot start python3, which the {name} node requires: {error}"),
     ))
 }
 
@@ -127,7 +128,7 @@ fn unknown_node(name: &str, bug: Option<&str>) -> String {
     let quorum_bugs = QUORUM_BUGS.iter().filter(|_| name == QUORUM_KV);
     let bugs = bugs.map(|b| b.name).chain(quorum_bugs.map(|b| b.name));
     match bugs.clone().next() {
-        Some(_) => unknown(&format!("bug of {name}"), bug.unwrap_or_default(), bugs),
-        None => format!("{name} cannot be broken: it has no bugs"),
+        Some(_) => unknown(&format!("{name} bug"), bug.unwrap_or_default(), bugs),
+        None => format!("{name} has no bugs to inject"),
     }
 }

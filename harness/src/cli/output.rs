@@ -138,6 +138,14 @@ fn width() -> usize {
         .clamp(40, GREATEST_WIDTH)
 }
 
+/// Formats a count with a regular noun: `1 run`, `2 runs`.
+pub(super) fn counted(count: usize, noun: &str) -> String {
+    match count {
+        1 => format!("1 {noun}"),
+        _ => format!("{count} {noun}s"),
+    }
+}
+
 /// Writes a report. An ordinary file is replaced atomically, where its directory allows that.
 pub(super) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), Failure> {
     let is_special = file.symlink_metadata().is_ok_and(|found| !found.is_file());

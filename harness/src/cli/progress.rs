@@ -8,7 +8,7 @@ use results::render::without_commands;
 use workloads::Event;
 use workloads::event::{MessageStep, NodeEventKind};
 
-use super::output::Output;
+use super::output::{Output, counted};
 
 /// The line is drawn anew at most so often, in nanoseconds of the run.
 const REDRAW_NS: u64 = 100_000_000;
@@ -63,10 +63,11 @@ impl Progress {
                 message.time_ns
             }
             Event::Fault(fault) => {
+                let text = checker::run::display_text(&fault.what);
                 if fault.begins {
-                    self.faults.push(fault.what.clone());
+                    self.faults.push(text.into_owned());
                 } else {
-                    self.faults.retain(|what| *what != fault.what);
+                    self.faults.retain(|what| *what != text);
                 }
                 0
             }
@@ -74,7 +75,7 @@ impl Progress {
                 if self.verbose
                     && let NodeEventKind::Problem(problem) = &node.kind
                 {
-                    self.say(&problem.what);
+                    self.say(&checker::run::display_text(&problem.what));
                 }
                 node.time_ns
             }
@@ -92,12 +93,13 @@ impl Progress {
     }
 
     fn draw(&self) {
-        let (ops, failed, messages) = (self.ops, self.failed, self.messages);
-        let mut text = format!("{}: {ops} operations", self.label);
+        let (ops, failed) = (counted(self.ops as usize, "operation"), self.failed);
+        let messages = counted(self.messages as usize, "message");
+        let mut text = format!("{}: {ops}", self.label);
         if failed > 0 {
-            text.push_str(&format!(" ({failed} not ok)"));
+            text.push_str(&format!(" ({failed} unsuccessful)"));
         }
-        text.push_str(&format!(", {messages} messages"));
+        text.push_str(&format!(", {messages}"));
         for fault in &self.faults {
             text.push_str(&format!(" | {fault}"));
         }
@@ -153,12 +155,12 @@ impl Tally {
             None => (format!(" of {total}"), needed),
         };
         line.bar.set_message(format!(
-            "{done}{of} {}, {failed} not valid, {} left",
+            "{done}{of} {}, {failed} did not pass, {} left",
             line.label,
             HumanDuration(left)
         ));
         if line.verbose {
-            self.say(&format!("{name}: {verdict}"));
+            self.say(&format!("{name}: {}", verdict.label()));
         }
     }
 

@@ -1,5 +1,6 @@
 //! `splitbrain replay`: a recorded run, done again and compared.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
@@ -13,14 +14,16 @@ use super::Failure;
 use super::again::Again;
 use super::args::ReplayArgs;
 use super::output::Output;
+use super::store;
 use crate::replay::{self, Circumstances, Comparison, Recorded, RecordedError, Retest};
 use crate::run::{VERIFY_CHECK, program_words, quoted};
 use crate::supervisor::Program;
 
 pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, Failure> {
-    let recorded = Recorded::open(&super::store::received(&args.run)?)?;
+    let run = store::run_or_latest(args.run.as_deref(), "replay", output)?;
+    let recorded = Recorded::open(&store::received(&run)?)?;
     let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
-    let program = program(&recorded, given, "replay", &args.run)?;
+    let program = program(&recorded, given, "replay", &run)?;
     recorded.check_journal()?;
     let place = place(args, &recorded);
     let (clock, budget) = (args.time.clock(), args.limits.budget());
@@ -40,7 +43,7 @@ pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, Failure> {
     output.print(&replay::report(&comparison, &around))?;
     let is_same = replay::is_same(&comparison, &around);
     if !is_same {
-        output.say(&format!("\nThe replay is in {}", place.display()));
+        output.say(&format!("\nThe replay was saved to {}", place.display()));
     } else if args.out.is_none() {
         // It holds nothing that the recorded run does not.
         remove_tree(&place)?;
@@ -81,7 +84,7 @@ pub(super) fn program(
         .map(|word| quoted(&results::quote::visible(word)))
         .collect();
     let (run, words) = (quoted(&run.to_string_lossy()), words.join(" "));
-    let what = format!("{run} was not recorded by you here, and names this program:\n  {words}");
+    let what = format!("{run} was not recorded by you on this machine. It runs:\n  {words}");
     if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
         anstream::eprint!("{what}\nRun it? [y/N] ");
         let answer = std::io::stdin().lines().next().transpose()?;
@@ -95,7 +98,8 @@ pub(super) fn program(
         ""
     };
     Err(Failure::usage(format!(
-        "{what}\nSay what shall run:\n  splitbrain {command} {run} --bin PATH{args}"
+        "{what}\nTo continue, specify the program explicitly:\n  \
+         splitbrain {command} {run} --bin PATH{args}"
     )))
 }
 
@@ -109,11 +113,12 @@ fn not_comparable(recorded: &Recorded, replayed: &VerdictDocument) -> Option<Str
     match (was_real, is_real) {
         (false, false) => None,
         (true, false) => Some(format!(
-            "{run} was recorded in real time, which does not repeat. This is the same plan in \
-             virtual time:"
+            "{run} was recorded in real time, so it cannot be reproduced exactly. This is the \
+             result of the same test in virtual time:"
         )),
         (_, true) => Some(format!(
-            "Real time does not repeat. This is the plan of {run}, once more:"
+            "Runs in real time are not deterministic. This is the result of a new run with the \
+             same settings as {run}:"
         )),
     }
 }
@@ -153,12 +158,20 @@ fn circumstances(
     }
 }
 
-/// The verdict in a sentence, without what `--verify` added to it.
+/// Describes a verdict by its checks and anomaly types, without the check of `--verify`. It omits
+/// the explanations, so that a run still replays after their wording has changed.
 fn judged(verdict: &VerdictDocument) -> String {
-    let own = verdict.checks.iter().filter(|c| c.name != VERIFY_CHECK);
-    let checks: Vec<CheckResult> = own.cloned().collect();
-    let merged = Verdict::merge(checks.iter().map(|c| c.verdict));
-    format!("{merged}: {}", VerdictDocument::summarize(&checks))
+    let checks = verdict.checks.iter().filter(|c| c.name != VERIFY_CHECK);
+    let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
+    let describe = |check: &CheckResult| {
+        let kinds: BTreeSet<&str> = check.anomalies.iter().map(|found| &*found.kind).collect();
+        match kinds.is_empty() {
+            true => format!(", {} (undecided)", check.name),
+            false => format!(", {} ({})", check.name, Vec::from_iter(kinds).join(", ")),
+        }
+    };
+    let not_passed = checks.filter(|check| check.verdict != Verdict::Valid);
+    merged.label().to_owned() + &not_passed.map(describe).collect::<String>()
 }
 
 /// What either run may owe to something that does not repeat.

@@ -13,35 +13,39 @@ use serde_json::json;
 
 use super::Failure;
 use super::args::Format;
-use super::output::{Output, write_file};
+use super::output::{Output, counted, write_file};
 use super::report_flags::ReportFlags;
-use super::store::received;
+use super::store::{latest, received};
 use crate::report::save_page;
 
 /// `splitbrain report`.
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
-    /// The directories of runs, gradings or campaigns, or runs in one file.
-    #[arg(required = true, value_name = "RUN")]
+    /// Result directories or bundles [default: runs/latest]
+    ///
+    /// A result is the output of `test`, `cluster`, `grade` or `campaign`.
+    #[arg(value_name = "RUN")]
     results: Vec<PathBuf>,
 
-    /// Say what differs between two of them; the exit code is 1 if the second is worse anywhere.
+    /// Compare two results, and exit with 1 on any regression.
     #[arg(long)]
     compare: bool,
 
-    /// Write a run as one file (a .tar.zst), which `replay` and `report` take.
+    /// Pack a run into one .tar.zst file.
+    ///
+    /// You can pass the bundle to `replay` or `report`.
     #[arg(long, value_name = "FILE")]
     bundle: Option<PathBuf>,
 
-    /// Write a run as a trace for Perfetto.
+    /// Export a run as a Perfetto trace.
     #[arg(long, value_name = "FILE")]
     perfetto: Option<PathBuf>,
 
-    /// Write a run as a log for ShiViz.
+    /// Export a run as a ShiViz log.
     #[arg(long, value_name = "FILE")]
     shiviz: Option<PathBuf>,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
 
@@ -58,7 +62,7 @@ pub(super) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, Failure> {
     match (&args.results[..], args.compare) {
         ([_, _, ..], _) if has_files => {
             return Err(Failure::usage(
-                "a file holds the report of one result: name only one",
+                "cannot write several results to one report file: specify a single result",
             ));
         }
         ([before, after], true) => {
@@ -70,12 +74,16 @@ pub(super) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, Failure> {
         }
         (_, true) => {
             return Err(Failure::usage(
-                "--compare takes two results: splitbrain report --compare A B",
+                "--compare requires exactly two results: splitbrain report --compare A B",
             ));
         }
         (_, false) => {}
     }
-    for path in &args.results {
+    let results = match args.results.is_empty() {
+        true => vec![latest("report")?],
+        false => args.results.clone(),
+    };
+    for path in &results {
         let outcome = open(path)?;
         if !has_files {
             save_page(&outcome)?;
@@ -96,7 +104,7 @@ pub(super) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, Failure> {
 fn export(args: &ReportArgs, outcome: &Outcome) -> Result<(), Failure> {
     let Document::Run(run) = &outcome.document else {
         return Err(Failure::usage(
-            "--bundle, --perfetto and --shiviz take a single run: `splitbrain list runs` has them",
+            "--bundle, --perfetto and --shiviz require a single run (see `splitbrain list runs`)",
         ));
     };
     let dir = RunDir::open(&outcome.dir)?;
@@ -144,7 +152,7 @@ fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit
     let changes: Vec<_> = changes.collect();
     let result = |case: &Option<&Case>| {
         case.map_or(String::new(), |case| match case.max_points {
-            1 => case.verdict.to_string(),
+            1 => case.verdict.label().to_owned(),
             most => format!("{} / {most}", case.points),
         })
     };
@@ -158,15 +166,16 @@ fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit
         ]
     });
     let worse = changes.iter().filter(|one| one.1 == "worse").count();
+    let total = counted(names.len(), "result");
     output.print(&match format {
         Format::Json => {
             let all = changes.iter().map(|(name, change, old, new)| json!({"name": name, "change": change, "before": old, "after": new}));
             render::to_json(&json!({"schema": "splitbrain/comparison/1", "changes": all.collect::<Vec<_>>()}))?
         }
-        Format::Human if changes.is_empty() => format!("All {} results are the same.\n", names.len()),
+        Format::Human if changes.is_empty() => format!("No differences in {total}.\n"),
         Format::Human => {
             let table = output.table(&["name", "change", "before", "after", "note"], &rows.collect::<Vec<_>>());
-            format!("{table}\n{} of {} differ, {worse} for the worse.\n", changes.len(), names.len())
+            format!("{table}\n{} of {total} changed ({worse} worse).\n", changes.len())
         }
     })?;
     Ok(if worse > 0 {

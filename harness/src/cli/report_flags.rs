@@ -22,45 +22,45 @@ const SUMMARY_BYTES: u64 = 1 << 20;
 
 /// Of several runs of `test`, reports are about the last one.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Reports")]
 pub(crate) struct ReportFlags {
-    /// Write the page here as well.
+    /// Write a copy of the HTML report.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 
-    /// Write JUnit XML.
+    /// Write a JUnit XML report.
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
-    /// Write the results.json of Gradescope; `grade` writes it anew after each item.
+    /// Write a Gradescope results.json. `grade` updates the file after each item.
     #[arg(long, value_name = "FILE")]
     gradescope: Option<PathBuf>,
 
-    /// Write the Common Test Report Format.
+    /// Write a Common Test Report Format (CTRF) report.
     #[arg(long, value_name = "FILE")]
     ctrf: Option<PathBuf>,
 
-    /// Write the Test Anything Protocol.
+    /// Write a Test Anything Protocol (TAP) report.
     #[arg(long, value_name = "FILE")]
     tap: Option<PathBuf>,
 
-    /// Write the table and the first failures in Markdown.
+    /// Write the results table and the first failures as Markdown.
     #[arg(long, value_name = "FILE")]
     markdown: Option<PathBuf>,
 
-    /// Write the table as CSV.
+    /// Write the results table as CSV.
     #[arg(long, value_name = "FILE")]
     csv: Option<PathBuf>,
 
-    /// Append a line of JSON for each run, item or submission as it ends, and for the result.
+    /// Append a JSON line to FILE whenever a run, item or submission finishes. The last line
+    /// contains the final result.
     #[arg(long, value_name = "FILE")]
     events: Option<PathBuf>,
 
-    /// Print annotations for GitHub Actions, and add to the summary of the step.
+    /// Print GitHub Actions annotations and append to the step summary.
     #[arg(long)]
     github: bool,
 
-    /// Print the points for GitHub Classroom.
+    /// Print the score for GitHub Classroom.
     #[arg(long)]
     classroom: bool,
 }
@@ -135,9 +135,9 @@ impl ReportFlags {
         match (saved, format) {
             (Ok(()), Format::Json) => {}
             (Ok(()), Format::Human) => {
-                output.say(&format!("page     {}", outcome.dir.join(REPORT).display()));
+                output.say(&format!("Report:   {}", outcome.dir.join(REPORT).display()));
             }
-            (Err(error), _) => output.say(&format!("There is no page: {error}")),
+            (Err(error), _) => output.say(&format!("Cannot write the HTML report: {error}")),
         }
         self.write(outcome, format, output)
     }

@@ -8,18 +8,19 @@ use super::strictness::Strictness;
 
 /// One flag for each field of [`RunOptions`]; what is not given keeps its default.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Run")]
 pub(crate) struct RunFlags {
-    /// Which workload: one of `splitbrain list workloads`, or a file such as ./my.toml.
-    #[arg(short, long, default_value = "lin-kv")]
-    workload: String,
+    /// Workload name or file [default: lin-kv]
+    ///
+    /// See `splitbrain list workloads`.
+    #[arg(short, long, value_name = "NAME")]
+    workload: Option<String>,
 
-    /// How many nodes; they are called n0, n1, ... [default: 5]
+    /// Number of nodes [default: 5]
     #[arg(long, value_name = "N")]
     node_count: Option<usize>,
 
-    /// As in Jepsen: one node for each name in a comma list. They are called n0, n1, ... all the
-    /// same.
+    /// Comma-separated node names, for compatibility with Jepsen. Only the number of names matters.
+    /// The nodes are always named n0, n1, and so on.
     #[arg(
         short,
         long,
@@ -29,97 +30,98 @@ pub(crate) struct RunFlags {
     )]
     nodes: Vec<String>,
 
-    /// How many clients: a number, or 2n for two per node. [default: 1n]
+    /// Number of clients, such as 10, or 2n for two per node [default: 1n]
     #[arg(long, value_name = "N")]
     concurrency: Option<Concurrency>,
 
-    /// Operations per second over all clients. [default: 5]
+    /// Total operations per second [default: 5]
     #[arg(long, value_name = "R", allow_negative_numbers = true)]
     rate: Option<f64>,
 
-    /// How long clients issue operations, in seconds. [default: 60]
+    /// Test duration in seconds [default: 60]
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
     time_limit: Option<f64>,
 
-    /// Mean latency between nodes, in milliseconds. [default: up to 10 ms, drawn for each message]
+    /// Mean latency between nodes, in milliseconds [default: a random delay of up to 10 ms]
     #[arg(long, value_name = "MS", allow_negative_numbers = true)]
     latency: Option<f64>,
 
-    /// How latencies are distributed: constant, uniform or exponential. [default: constant]
+    /// Latency distribution: constant, uniform or exponential [default: constant]
     #[arg(long, value_name = "DIST")]
     latency_dist: Option<LatencyDist>,
 
-    /// The faults to inject: a comma list of `splitbrain list faults`. [default: none]
+    /// Faults to inject, such as partition,kill.
+    ///
+    /// See `splitbrain list faults` [default: none]
     #[arg(long, value_name = "FAULTS", value_parser = faults)]
     nemesis: Option<Faults>,
 
-    /// Mean time between the beginning or end of faults, in seconds. [default: 10]
+    /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
 
-    /// Who is whose neighbour in broadcast: grid, line, total, tree, tree2, tree3 or tree4.
+    /// Topology for the broadcast workload: grid, line, total, tree, tree2, tree3 or tree4
     /// [default: grid]
     #[arg(long, value_name = "SHAPE")]
     topology: Option<Topology>,
 
-    /// How many keys are in use at a time, where a workload has keys.
+    /// Number of keys in use at a time, for workloads that have keys.
     #[arg(long, value_name = "N")]
     key_count: Option<usize>,
 
-    /// How often a key is written before a new one replaces it, in logs and transactions.
+    /// Number of writes to a key before it is retired, for log and transaction workloads
     /// [default: 16]
     #[arg(long, value_name = "N")]
     max_writes_per_key: Option<u32>,
 
-    /// The most micro-operations in a transaction. [default: 4]
+    /// Maximum number of micro-operations per transaction [default: 4]
     #[arg(long, value_name = "N")]
     max_txn_length: Option<u32>,
 
-    /// The isolation levels that transactions must keep, as a comma list: read-uncommitted,
-    /// read-committed, snapshot-isolation, serializable, ... [default: strict-serializable]
+    /// Comma-separated isolation levels that transactions must satisfy, such as read-committed or
+    /// serializable (see `splitbrain list models`) [default: strict-serializable]
     #[arg(long, value_name = "MODELS")]
     consistency_models: Option<ConsistencyModels>,
 
-    /// The probability that a message between nodes is lost. [default: 0]
+    /// Probability that a message between nodes is lost [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     loss: Option<f64>,
 
-    /// The probability that a message between nodes arrives twice. [default: 0]
+    /// Probability that a message between nodes is duplicated [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     duplicate: Option<f64>,
 
-    /// The probability that a request to a service (lin-kv, ...) is refused or lost, or that its
-    /// outcome is unknown. [default: 0]
+    /// Probability that a request to a service such as lin-kv is rejected, lost or left with an
+    /// unknown outcome [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     service_failure: Option<f64>,
 
-    /// How long a client waits for an answer, in milliseconds. [default: 5000]
+    /// Client request timeout in milliseconds [default: 5000]
     #[arg(long, value_name = "MS")]
     timeout: Option<u64>,
 
-    /// How long a node may take to answer init, in milliseconds. [default: 10000]
+    /// Timeout for a node's response to init, in milliseconds [default: 10000]
     #[arg(long, value_name = "MS")]
     init_timeout: Option<u64>,
 
-    /// The most messages between nodes per operation that are accepted.
+    /// Fail if nodes exchange more than X messages per operation.
     #[arg(long, value_name = "X", allow_negative_numbers = true)]
     max_msgs_per_op: Option<f64>,
 
-    /// The greatest median latency that is accepted, in milliseconds.
+    /// Fail if the median latency exceeds MS milliseconds.
     #[arg(long, value_name = "MS", allow_negative_numbers = true)]
     max_latency_median: Option<f64>,
 
-    /// The greatest latency that is accepted, in milliseconds.
+    /// Fail if the maximum latency exceeds MS milliseconds.
     #[arg(long, value_name = "MS", allow_negative_numbers = true)]
     max_latency_max: Option<f64>,
 
-    /// Run threads in an order drawn from the seed, giving way at one in N system calls, to find
-    /// what a fair order never shows; with --test-count, another order each time (virtual time
-    /// only). N is 8 when it is not given.
+    /// Randomize thread scheduling to expose races (virtual time only). Threads yield on one in
+    /// every N system calls (N defaults to 8). Each seed produces a different schedule.
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "8")]
     explore: Option<u32>,
 
-    /// End the run at the first violation that is certain, instead of going on to its end.
+    /// Stop the run at the first definite violation.
     #[arg(long)]
     stop_on_violation: bool,
 
@@ -153,17 +155,17 @@ fn faults(text: &str) -> Result<Faults, String> {
 }
 
 impl RunFlags {
-    /// The name of the workload, or its file.
-    pub(super) fn workload(&self) -> &str {
-        &self.workload
+    /// The workload's name or file, if `-w` was given.
+    pub(super) fn workload(&self) -> Option<&str> {
+        self.workload.as_deref()
     }
 
-    /// The options of the run; those that are not given are these, or the usual ones.
+    /// The options of the run. Flags that were not given take their values from `default`.
     pub(super) fn options(&self, default: Option<&RunOptions>) -> RunOptions {
         let default = default.cloned().unwrap_or_default();
         let named = Some(self.nodes.len()).filter(|count| *count > 0);
         let mut options = RunOptions {
-            workload: self.workload.clone(),
+            workload: default.workload,
             workload_text: default.workload_text,
             node_count: self.node_count.or(named).unwrap_or(default.node_count),
             concurrency: self.concurrency.unwrap_or(default.concurrency),

@@ -31,11 +31,11 @@ const REFRESH_S: &str = "2";
 /// `splitbrain serve`.
 #[derive(Debug, Args)]
 pub(crate) struct ServeArgs {
-    /// The store.
+    /// Results directory.
     #[arg(default_value = RUNS)]
     dir: PathBuf,
 
-    /// The port; 0 for any that is free.
+    /// Port to listen on, or 0 for any free port.
     #[arg(long, default_value_t = 8080)]
     port: u16,
 }
@@ -51,7 +51,10 @@ pub(super) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, Failure> {
         let taken = |error| {
             Failure::new(
                 Exit::Io,
-                format!("port {}: {error}; --port 0 takes a free one", args.port),
+                format!(
+                    "cannot listen on port {}: {error}. Use --port 0 for any free port.",
+                    args.port
+                ),
             )
         };
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, args.port))
@@ -81,7 +84,7 @@ async fn answer(
         Some((page, false)) => Html(page).into_response(),
         None => (
             StatusCode::NOT_FOUND,
-            "There is no result here, or not yet.\n",
+            "No result found. The run may still be in progress.\n",
         )
             .into_response(),
     }

@@ -2,28 +2,75 @@
 
 use std::path::{Path, PathBuf};
 
+use checker::Verdict;
 use clap::{ArgGroup, Args};
+use results::campaign::MANIFEST;
 use results::quote::shorten;
-use results::run_dir::{Hold, remove_tree};
+use results::run_dir::{Hold, PLAN, SCENARIO, remove_tree};
 use results::store::{self, Entry, Filter, Retention};
 use results::{Exit, RunDir, render};
 use serde_json::json;
 use workloads::random::Seed;
 
 use super::args::Format;
-use super::output::Output;
-use super::{Failure, now};
+use super::output::{Output, counted};
+use super::{Failure, names, now};
 
 /// Where directories of results are made when nothing else is said.
 pub(super) const RUNS: &str = "runs";
 
 /// A new directory in the store.
 pub(super) fn directory(name: &str, seed: Seed) -> Result<PathBuf, Failure> {
-    Ok(
-        RunDir::create(Path::new(RUNS), name, &now(), &seed.to_string())?
-            .path()
-            .to_owned(),
-    )
+    Ok(RunDir::create(
+        Path::new(RUNS),
+        name,
+        &now(),
+        &results::seed::display(&seed),
+    )?
+    .path()
+    .to_owned())
+}
+
+/// Returns the target of `runs/latest`: a run, or the results of a command that has many runs.
+pub(super) fn latest(command: &str) -> Result<PathBuf, Failure> {
+    let link = Path::new(RUNS).join("latest");
+    let target = link.read_link().map(|target| Path::new(RUNS).join(target));
+    let found = Some(target.unwrap_or(link)).filter(|dir| dir.is_dir());
+    found.ok_or_else(|| {
+        let message = format!(
+            "no run found at {RUNS}/latest. Run `splitbrain test` first, or specify a run \
+             directory: splitbrain {command} DIR"
+        );
+        Failure::new(Exit::NoInput, message)
+    })
+}
+
+/// Returns the given run, or else the latest one.
+///
+/// After `grade`, the latest run is the first one that did not pass. A campaign or a class has no
+/// obvious candidate, so the user has to choose.
+pub(super) fn run_or_latest(
+    given: Option<&Path>,
+    command: &str,
+    output: &Output,
+) -> Result<PathBuf, Failure> {
+    if let Some(run) = given {
+        return Ok(run.to_owned());
+    }
+    let dir = latest(command)?;
+    if !dir.join(PLAN).exists() && !dir.join(SCENARIO).exists() {
+        let kind = match dir.join(MANIFEST).exists() {
+            true => "a campaign, not a single run",
+            false => "not a single run",
+        };
+        return Err(Failure::usage(format!(
+            "the latest result, {}, is {kind}. Choose a run from `splitbrain list runs --verdict \
+             invalid`, then run `splitbrain {command} DIR`.",
+            dir.display()
+        )));
+    }
+    output.say(&format!("Using the latest run, {}", dir.display()));
+    Ok(dir)
 }
 
 /// The directory of a run. One that is a single file is unpacked into the store.
@@ -36,7 +83,7 @@ pub(super) fn received(run: &Path) -> Result<PathBuf, Failure> {
         remove_tree(&dir)?;
         return Err(Failure::new(
             Exit::BadData,
-            format!("{} is no run: {error}", run.display()),
+            format!("{} is not a valid run bundle: {error}", run.display()),
         ));
     }
     Ok(dir)
@@ -48,46 +95,46 @@ fn ago(text: &str) -> Result<i64, String> {
         .parse::<jiff::Span>()
         .and_then(|span| now().checked_sub(span.abs()));
     then.map(|then| then.timestamp().as_second())
-        .map_err(|_| "expected a time such as 90m, 12h or 30d".to_owned())
+        .map_err(|_| "expected a duration such as 90m, 12h or 30d".to_owned())
 }
 
 /// The filters of `splitbrain list runs`.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "For runs")]
 pub(crate) struct RunFilters {
-    /// Only those of this workload.
-    #[arg(short, long)]
+    /// Include only runs of this workload.
+    #[arg(short, long, value_name = "NAME")]
     workload: Option<String>,
 
-    /// Only those whose program has this text in its command, or in its name in a campaign.
+    /// Include only runs whose command contains TEXT. For campaigns, TEXT is matched against the
+    /// program name.
     #[arg(long, value_name = "TEXT")]
     program: Option<String>,
 
-    /// Only those with this verdict.
+    /// Include only runs with this verdict.
     #[arg(long, value_parser = ["valid", "invalid", "unknown"])]
     verdict: Option<String>,
 
-    /// Only those that failed by this anomaly.
+    /// Include only runs that failed with this anomaly.
     #[arg(long)]
     anomaly: Option<String>,
 
-    /// Only those with this seed.
+    /// Include only runs with this seed.
     #[arg(long)]
     seed: Option<Seed>,
 
-    /// Only those of this last time: 12h, 30d.
-    #[arg(long, value_name = "TIME", value_parser = ago)]
+    /// Include only runs newer than AGE, such as 12h or 30d.
+    #[arg(long, value_name = "AGE", value_parser = ago)]
     since: Option<i64>,
 
-    /// Maximum number of runs to show; the newest are chosen.
+    /// Show at most the N newest runs.
     #[arg(long, value_name = "N", default_value_t = 50)]
     limit: u32,
 
-    /// The store.
+    /// Results directory.
     #[arg(long, value_name = "DIR", default_value = RUNS)]
     store: PathBuf,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 }
@@ -95,7 +142,11 @@ pub(crate) struct RunFilters {
 pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> {
     let filter = Filter {
         since_s: args.since.unwrap_or(i64::MIN),
-        workload: args.workload.clone(),
+        workload: args
+            .workload
+            .as_deref()
+            .map(names::workload)
+            .map(str::to_owned),
         program: args.program.clone(),
         verdict: args.verdict.clone(),
         cause: args.anomaly.clone(),
@@ -118,7 +169,7 @@ pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> 
         };
         format!(
             "{:7}  {}\n{:9}{}\n",
-            run.verdict,
+            label(&run.verdict),
             shorten(&run.path, 1000),
             "",
             shorten(&what, output.width - 9)
@@ -131,9 +182,9 @@ pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> 
         Format::Human => lines.collect(),
     })?;
     match count {
-        0 => output.say("There is nothing to list yet."),
+        0 => output.say("No runs found."),
         _ if count > args.limit => output.say(&format!(
-            "These are the newest {} of {count}; --limit shows more.",
+            "Showing the newest {} of {count} runs. Use --limit to see more.",
             args.limit
         )),
         _ => {}
@@ -141,27 +192,37 @@ pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> 
     Ok(Exit::Valid)
 }
 
+/// Converts a stored verdict such as `invalid` to its label, `FAIL`.
+fn label(word: &str) -> &str {
+    let all = [Verdict::Valid, Verdict::Invalid, Verdict::Unknown];
+    let found = all.into_iter().find(|verdict| verdict.word() == word);
+    found.map_or(word, |verdict| verdict.label())
+}
+
 /// `splitbrain prune`.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("retention").required(true).multiple(true)))]
+#[command(override_usage = "splitbrain prune <--older-than AGE|--keep N|--max-size MB> [DIR]")]
 pub(crate) struct PruneArgs {
-    /// The store.
-    #[arg(default_value = RUNS)]
+    /// Results directory.
+    #[arg(value_name = "DIR", default_value = RUNS)]
     store: PathBuf,
 
-    /// Remove what began longer ago than this: 12h, 30d.
-    #[arg(long, value_name = "TIME", value_parser = ago, group = "retention")]
+    /// Delete results older than AGE, such as 12h or 30d.
+    #[arg(long, value_name = "AGE", value_parser = ago, group = "retention")]
     older_than: Option<i64>,
 
-    /// Number of newest results to keep; a grading or a campaign counts as one.
+    /// Keep the N newest results.
+    ///
+    /// A `grade` or `campaign` result counts as a single result, however many runs it contains.
     #[arg(long, value_name = "N", group = "retention")]
     keep: Option<usize>,
 
-    /// Maximum size of the store in megabytes; the newest results are kept.
+    /// Keep the newest results that fit in MB megabytes.
     #[arg(long, value_name = "MB", group = "retention")]
     max_size: Option<u32>,
 
-    /// Only say what would be removed.
+    /// List the results that would be deleted, without deleting them.
     #[arg(long)]
     dry_run: bool,
 }
@@ -185,9 +246,13 @@ pub(super) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, Failure> 
         removed += 1;
     }
     output.say(&format!(
-        "{removed} of {} {} removed.",
-        all.len(),
-        if args.dry_run { "would be" } else { "were" }
+        "{} {removed} of {}.",
+        if args.dry_run {
+            "Would delete"
+        } else {
+            "Deleted"
+        },
+        counted(all.len(), "result")
     ));
     Ok(Exit::Valid)
 }

@@ -8,33 +8,31 @@ use workloads::{RunOptions, workload_of};
 use super::Failure;
 use crate::run::quoted;
 
-const HEADING: &str = "Strictness";
-
 /// Overrides for the options of a workload, a suite or a campaign.
 #[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]
 pub(crate) struct Strictness {
-    /// Report findings that Maelstrom would accept as warnings, and skip lines on stdout that are
-    /// not messages.
-    #[arg(long, conflicts_with = "strict", help_heading = HEADING)]
+    /// Warn instead of failing on problems that Maelstrom tolerates. Lines on stdout that are not
+    /// messages are ignored.
+    #[arg(long, conflicts_with = "strict")]
     lenient: bool,
 
-    /// Fail on every finding, even where the suite, campaign or workload file is lenient.
-    #[arg(long, help_heading = HEADING)]
+    /// Treat every problem as a failure, even if the suite, campaign or workload file is lenient.
+    #[arg(long)]
     strict: bool,
 
-    /// The share of all operations that must succeed, even during faults: total, or a number from
-    /// 0 to 1. Replaces the workload's availability rule.
-    #[arg(long, value_name = "SHARE", help_heading = HEADING)]
+    /// Fraction of operations that must succeed, even during faults: a number from 0 to 1, or
+    /// `total`. Overrides the workload's availability rule.
+    #[arg(long, value_name = "FRACTION")]
     availability: Option<Availability>,
 
-    /// Maximum time to wait for the nodes to converge after the last fault, in seconds.
+    /// Maximum time to wait for the nodes to converge after the last fault, in seconds
     /// [default: 10]
-    #[arg(long, value_name = "S", allow_negative_numbers = true, help_heading = HEADING)]
+    #[arg(long, value_name = "S", allow_negative_numbers = true)]
     recovery: Option<f64>,
 
-    /// Checks to skip, as a comma-separated list: the workload's own, progress, availability or
-    /// side-channel.
-    #[arg(long, value_name = "CHECKS", value_delimiter = ',', help_heading = HEADING)]
+    /// Comma-separated checks to skip: progress, availability, side-channel, or any of the
+    /// workload's own checks.
+    #[arg(long, value_name = "CHECKS", value_delimiter = ',')]
     without: Vec<String>,
 }
 

@@ -29,7 +29,7 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
 /// A built-in suite by its name, or a suite file by its path. A workload without a suite, or in a
 /// file, is graded by its checks.
 pub(super) fn load(name: &str) -> Result<Suite, Failure> {
-    let broken = |errors| Failure::new(Exit::Config, format!("{name} is no suite:\n\n{errors}"));
+    let broken = |errors| Failure::invalid_file("suite", name, &errors);
     if let Some(suite) = built_in(name) {
         return suite.suite().map_err(broken);
     }
@@ -38,10 +38,7 @@ pub(super) fn load(name: &str) -> Result<Suite, Failure> {
     }
     let path = Path::new(name);
     if !is_path(name) && !path.is_file() {
-        let text = unknown("suite", name, names());
-        return Err(Failure::usage(format!(
-            "{text} A suite file is named by its path: ./{name}.toml"
-        )));
+        return Err(super::names::not_built_in(name, "suite", names()));
     }
     let text = std::fs::read_to_string(path)
         .map_err(|e| Failure::new(Exit::NoInput, format!("{name}: {e}")))?;
@@ -74,8 +71,12 @@ fn anchor(kind: &mut ItemKind, base: &Path) -> Result<(), Failure> {
         ItemKind::Run(_) => {}
         ItemKind::Transcript(case) => {
             for peer in case.peers.values_mut() {
-                let missing =
-                    |e| Failure::new(Exit::NoInput, format!("the peer {}: {e}", peer.display()));
+                let missing = |e| {
+                    Failure::new(
+                        Exit::NoInput,
+                        format!("cannot find the peer program {}: {e}", peer.display()),
+                    )
+                };
                 *peer = base.join(&peer).canonicalize().map_err(missing)?;
             }
         }
@@ -87,8 +88,7 @@ fn anchor(kind: &mut ItemKind, base: &Path) -> Result<(), Failure> {
 pub(super) fn chosen(mut suite: Suite, items: &[String]) -> Result<Suite, Failure> {
     let known: Vec<&str> = suite.items.iter().map(|item| item.id.as_str()).collect();
     if let Some(wrong) = items.iter().find(|id| !known.contains(&id.as_str())) {
-        let what = format!("item of {}", suite.name);
-        return Err(Failure::usage(unknown(&what, wrong, known.into_iter())));
+        return Err(Failure::usage(unknown("item", wrong, known.into_iter())));
     }
     suite
         .items
@@ -97,7 +97,7 @@ pub(super) fn chosen(mut suite: Suite, items: &[String]) -> Result<Suite, Failur
         let notes = suite
             .notes
             .as_deref()
-            .unwrap_or("There is nothing in it to run.");
+            .unwrap_or("the suite has no items to run");
         return Err(Failure::new(
             Exit::NothingToRun,
             format!("{}: {}", suite.name, notes.trim()),
@@ -129,7 +129,7 @@ impl Subject {
     fn nested(&self, suite: Suite, depth: usize) -> Result<GradeRequest, Failure> {
         if depth > MAX_DEPTH {
             let error = format!(
-                "{} contains itself, or suites more than {MAX_DEPTH} deep",
+                "suite {} contains itself, or nests suites more than {MAX_DEPTH} deep",
                 suite.name
             );
             return Err(Failure::new(Exit::Config, error));
@@ -204,7 +204,7 @@ impl Subject {
             let path = if is_inside {
                 path
             } else {
-                path.with_added_extension("(a link to elsewhere)")
+                path.with_added_extension("(symlink outside the directory)")
             };
             match wants_dir && !path.is_file() {
                 true => (subject.program, subject.dir) = (None, Some(path)),
@@ -242,12 +242,12 @@ fn no_dir(suite: &Suite, replaces: bool) -> Failure {
     let name = &suite.name;
     Failure::usage(match replaces {
         true => format!(
-            "--dir DIR is missing: {name} has programs in the foreground, which --bin does not \
-             replace, each in a directory of its own below DIR"
+            "missing --dir DIR: {name} has foreground programs, which --bin does not replace. \
+             Put each one in its own subdirectory of DIR."
         ),
         false => format!(
-            "--dir DIR is missing: {name} grades a cluster of programs, each in a directory of its \
-             own below DIR (or --bin PATH, one program for all of them)"
+            "missing --dir DIR: {name} grades a cluster of programs. Put each program in its own \
+             subdirectory of DIR, or use --bin PATH to run the same program in every role."
         ),
     })
 }

@@ -1,6 +1,6 @@
 //! `splitbrain test`: runs of one workload against one program.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use checker::Verdict;
 use results::document::{TestsDocument, TimeMode};
@@ -21,22 +21,30 @@ use super::workload;
 use crate::run::{self, Place, RunError, RunRequest};
 use crate::supervisor::Program;
 
+/// The workload when `-w` is omitted, as in Maelstrom.
+const DEFAULT_WORKLOAD: &str = "lin-kv";
+
 pub(super) fn run(args: &TestArgs, output: &Output) -> Result<Exit, Failure> {
-    let workload = workload::find(Path::new(""), args.run.workload())?;
-    let name = args.run.workload();
+    let workload = workload::from_argument(args.run.workload().unwrap_or(DEFAULT_WORKLOAD))?;
+    let name = &workload.options.workload;
     let Some(program) = program(&args.program) else {
         return match workload.options.workload_text {
             Some(_) => workload::show(workload, output),
-            None => {
-                Err(no_program().and(&format!("`splitbrain explain {name}` shows its messages")))
-            }
+            None => Err(no_program().and(&format!(
+                "Run `splitbrain explain {name}` to see the messages that it must handle."
+            ))),
         };
     };
     if workload.is_http() {
         let error = format!(
-            "programs that speak HTTP run as a cluster: splitbrain cluster {name} --bin PATH"
+            "{name} is an HTTP workload. Run it with `splitbrain cluster {name} --bin PATH`."
         );
         return Err(Failure::usage(error));
+    }
+    if args.run.workload().is_none() {
+        output.say(&format!(
+            "Note: testing the default workload, {name}. Use -w to choose another."
+        ));
     }
     let options = args.run.options(Some(&workload.options));
     let first = args.program.seed.unwrap_or_else(draw_seed);
@@ -67,7 +75,7 @@ pub(super) fn run(args: &TestArgs, output: &Output) -> Result<Exit, Failure> {
             drop(progress);
             show(&verdict, args, output)?;
             for flag in without_effect(args, &verdict) {
-                output.say(&format!("{flag} has no effect in real time"));
+                output.say(&format!("Note: {flag} has no effect in real time."));
             }
             exit = match interrupts.exit() {
                 Some(signalled) => signalled,
@@ -106,11 +114,12 @@ fn conclude(tests: &TestsDocument, args: &TestArgs, output: &Output) -> Result<(
     let asked = args.test_count;
     match (args.program.format, &tests.failed[..]) {
         (Format::Json, _) => output.print(&render::to_json(tests)?),
-        (_, []) => output.print(&format!("\nall {done} runs are valid\n")),
+        (_, []) => output.print(&format!("\n{done} of {asked} runs passed.\n")),
         (_, [seed, ..]) => {
-            let verdict = tests.verdict;
+            let seed = results::seed::display(seed);
+            let verdict = tests.verdict.label();
             output.print(&format!(
-                "\nrun {done} of {asked} is {verdict}, with --seed {seed}; those before it are valid\n"
+                "\n{verdict}: stopped at run {done} of {asked} (--seed {seed}).\n"
             ))
         }
     }
@@ -142,9 +151,7 @@ pub(super) fn program(args: &ProgramArgs) -> Option<Program> {
 }
 
 pub(super) fn no_program() -> Failure {
-    Failure::usage(
-        "--bin PATH is missing: the program that every node runs, such as --bin ./node.py",
-    )
+    Failure::usage("missing --bin PATH: specify the node program, such as --bin ./node.py")
 }
 
 fn place(args: &ProgramArgs, number: u32, count: u32) -> Place {

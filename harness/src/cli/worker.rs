@@ -32,6 +32,8 @@ pub(super) struct Job {
     /// Where its results go.
     pub(super) dir: PathBuf,
     pub(super) seed: Seed,
+    /// The argument of `--seed`, whose notation is used in reports.
+    pub(super) given_seed: Option<String>,
     pub(super) clock: Clock,
     pub(super) limits: LimitFlags,
     pub(super) task: Task,
@@ -69,6 +71,9 @@ pub(super) struct GradeTask {
 pub(super) fn run(command: i32, dir: &Path, output: &Output) -> Result<Exit, Failure> {
     let _hold = join_pool(command, dir)?;
     let job: Job = serde_json::from_reader(std::io::stdin().lock())?;
+    if let Some(text) = &job.given_seed {
+        results::seed::set_given(text);
+    }
     let (runtime, mut shrinks) = (super::runtime()?, None);
     let mut hidden = vec![dir.to_owned()];
     if let Task::Grade(task) = &job.task {

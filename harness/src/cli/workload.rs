@@ -5,8 +5,8 @@ use std::path::Path;
 use results::Exit;
 use workloads::{Requirement, Workload, load_workload, workload_by_name};
 
-use super::Failure;
 use super::output::Output;
+use super::{Failure, names};
 
 /// The workload of this name, or in this file, whose path begins at `base`.
 pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, Failure> {
@@ -15,8 +15,14 @@ pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, Failure
     }
     let text = std::fs::read_to_string(base.join(name));
     let text = text.map_err(|e| Failure::new(Exit::NoInput, format!("{name}: {e}")))?;
-    let broken = |errors| Failure::new(Exit::Config, format!("{name} is no workload:\n\n{errors}"));
+    let broken = |errors| Failure::invalid_file("workload", name, &errors);
     load_workload(name, &text).map_err(broken)
+}
+
+/// Finds a workload that is named on the command line, where a suite's name may stand for it.
+pub(super) fn from_argument(name: &str) -> Result<&'static Workload, Failure> {
+    find(Path::new(""), names::workload(name))
+        .map_err(|failure| names::wrong_kind(name, "workload").unwrap_or(failure))
 }
 
 /// Every request and its answers, by example.
@@ -40,7 +46,7 @@ fn requirements(workload: &Workload, output: &Output) -> String {
     if workload.requirements.is_empty() {
         return String::new();
     }
-    let mut text = "Requirements, which hold under every fault that a run injects:\n\n".to_owned();
+    let mut text = "Requirements (these must also hold under injected faults):\n\n".to_owned();
     for Requirement {
         text: promise,
         check,
@@ -50,7 +56,7 @@ fn requirements(workload: &Workload, output: &Output) -> String {
         text += &output.paragraph(&format!("- {promise} (check: {check})"));
     }
     if workload.availability.threshold > 0.0 && !workload.availability.under_faults {
-        let rule = "- Without faults, every node completes nearly all requests of each kind.";
+        let rule = "- Without faults, every node must complete nearly all requests of each type.";
         text += &output.paragraph(&format!("{rule} (check: availability)"));
     }
     text + "\n"
@@ -65,9 +71,9 @@ pub(super) fn task(workload: &Workload, output: &Output) -> String {
     text += &requirements(workload, output);
     text += &messages(workload, output);
     if workload.rpcs().iter().any(|rpc| rpc.replies.len() > 1) {
-        text += "Where an answer fits several of these, the one that demands most counts.\n\n";
+        text += "If a response matches several patterns, the most specific one applies.\n\n";
     }
-    text += "Every program must keep the protocol, not crash, and go on answering.\n";
+    text += "Every node must follow the protocol, keep responding, and not crash.\n";
     for check in &workload.checks {
         text += &format!(
             "\n{}",
@@ -92,7 +98,7 @@ pub(super) fn show(workload: &Workload, output: &Output) -> Result<Exit, Failure
     };
     let (task, name) = (task(workload, output), &workload.options.workload);
     output.print(&format!(
-        "{task}\nTry a program:\n\n  splitbrain {command} {name} --bin PROGRAM\n"
+        "{task}\nTo test a program:\n\n  splitbrain {command} {name} --bin PROGRAM\n"
     ))?;
     Ok(Exit::Valid)
 }

@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 use std::path::Path;
 
+use checker::run::display_text;
 use checker::run::{Anomaly, CheckResult};
 use workloads::scenario::{Check, Expected, Subject, Traffic};
 
@@ -76,7 +77,7 @@ fn forbidden(subject: &Subject) -> String {
                 .as_ref()
                 .map(|it| format!(" and {}", it.describe()));
             let body = body.unwrap_or_default();
-            format!("GET {path} of {process} returned status {status}{body}")
+            format!("GET {path} on {process} returned status {status}{body}")
         }
         Subject::Traffic(all) => {
             checker::listed(&all.iter().map(ToString::to_string).collect::<Vec<_>>())
@@ -109,7 +110,7 @@ async fn look(
             expected,
         } => {
             let port = member(process).map(|member| member.port);
-            let wrong = |what| ("wrong-answer", format!("GET {path} of {process}: {what}"));
+            let wrong = |what| ("wrong-answer", format!("GET {path} on {process}: {what}"));
             let answer = get(port.unwrap_or_default(), path).await.map_err(wrong)?;
             answered(&answer, *status, expected.as_ref()).map_err(wrong)
         }
@@ -126,9 +127,9 @@ fn file(programs: &Path, name: &str, expected: &Expected) -> Result<(), (&'stati
             .judge(&String::from_utf8_lossy(&bytes))
             .map_err(|mismatch| ("wrong-file", format!("{name}: {mismatch}."))),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            Err(("no-file", format!("Nobody wrote {name}.")))
+            Err(("no-file", format!("{name} was not created.")))
         }
-        Err(error) => Err(("no-file", format!("{name} cannot be read: {error}."))),
+        Err(error) => Err(("no-file", format!("Cannot read {name}: {error}."))),
     }
 }
 
@@ -136,7 +137,9 @@ fn file(programs: &Path, name: &str, expected: &Expected) -> Result<(), (&'stati
 fn read_whole(programs: &Path, name: &str) -> io::Result<Vec<u8>> {
     let (path, mut bytes) = (programs.join(name), Vec::new());
     if !crate::confine::is_within(&path, programs) {
-        return Err(io::Error::other("a symbolic link leads elsewhere"));
+        return Err(io::Error::other(
+            "a symbolic link points outside the directory",
+        ));
     }
     results::run_dir::open_regular(&path, MOST_BYTES)?
         .take(MOST_BYTES)
@@ -153,8 +156,9 @@ fn why(kind: &str, what: String, path: &str, seen: &[Seen<'_>]) -> String {
         Some((name, End { how, error })) if kind == "no-file" => {
             let error = error
                 .as_ref()
-                .map_or(String::new(), |error| format!("{error}. "));
-            format!("{error}{name} ended with {how} and did not write {path}.")
+                .map_or(String::new(), |error| format!("{}. ", display_text(error)));
+            let how = display_text(how);
+            format!("{error}{name} exited with {how} before writing {path}.")
         }
         _ => what,
     }
@@ -167,13 +171,16 @@ fn exit(process: &str, state: Option<&State>, wanted: i32) -> Result<(), String>
             ExitStatus::Code(code) => Err(format!(
                 "{process} exited with code {code}, expected {wanted}."
             )),
-            _ if exit.by_harness => Err(format!("{process} did not exit in its time.")),
-            ExitStatus::Signal(signal) => Err(format!("{process} was ended by signal {signal}.")),
+            _ if exit.by_harness => Err(format!("{process} did not exit before its timeout.")),
+            ExitStatus::Signal(signal) => Err(format!("{process} was killed by signal {signal}.")),
             ExitStatus::Unknown | ExitStatus::Spent(_) => {
-                Err(format!("Nobody knows how {process} ended."))
+                Err(format!("The exit status of {process} is unknown."))
             }
         },
-        Some(State::NotStarted(why)) => Err(format!("{process} could not be started: {why}.")),
+        Some(State::NotStarted(why)) => Err(format!(
+            "{process} could not be started: {}.",
+            display_text(why)
+        )),
         Some(State::Waiting) | None => Err(format!("{process} was not run.")),
         Some(_) => Err(format!("{process} is still running.")),
     }
@@ -185,7 +192,7 @@ fn answered(
     expected: Option<&Expected>,
 ) -> Result<(), String> {
     if *status != wanted {
-        return Err(format!("the status is {status}, expected {wanted}."));
+        return Err(format!("returned status {status}, expected {wanted}."));
     }
     let judged = expected.map_or(Ok(()), |expected| expected.judge(body));
     judged.map_err(|mismatch| format!("{mismatch}."))
@@ -198,10 +205,10 @@ pub(super) fn result(
 ) -> CheckResult {
     let (points, result) = match held {
         None => {
-            let what = "The run was stopped before this was looked at.";
+            let what = "The run was stopped before this check ran.";
             (0, CheckResult::unknown(&check.name, what))
         }
-        Some(Ok(())) => (check.points, CheckResult::valid(&check.name, "It holds.")),
+        Some(Ok(())) => (check.points, CheckResult::valid(&check.name, "Passed.")),
         Some(Err((kind, what))) => {
             let anomaly = Anomaly::new(kind, what.clone());
             (0, CheckResult::invalid(&check.name, what, vec![anomaly]))
@@ -225,6 +232,6 @@ mod tests {
         let contains = Expected::Contains("x".to_owned());
         let (kind, what) = file(Path::new("/dev"), "zero", &contains).expect_err("no file");
         assert_eq!(kind, "no-file");
-        assert_eq!(what, "zero cannot be read: it is no ordinary file.");
+        assert_eq!(what, "Cannot read zero: it is not a regular file.");
     }
 }

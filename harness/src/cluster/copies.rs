@@ -55,7 +55,7 @@ fn clear_away(file: &str, to: &Path) -> io::Result<()> {
         return Ok(());
     }
     if !directory.canonicalize()?.starts_with(to.canonicalize()?) {
-        let what = format!("{file} leads out of it by a symbolic link");
+        let what = format!("the path {file} leaves the directory through a symbolic link");
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, what));
     }
     match fs::remove_file(&path) {

@@ -37,7 +37,7 @@ pub(super) fn write(request: &ClusterRequest<'_>, directory: &RunDir, end: End) 
         workload: request.scenario.name.clone(),
         bin: subject(request),
         seed: request.seed.to_string(),
-        level_why: vec!["programs that talk over TCP run by the machine's clock".to_owned()],
+        level_why: vec!["TCP clusters do not support virtual time".to_owned()],
         confinement: crate::confine::confinement(true),
         replay: cluster_command(request, directory),
         stats: Stats {

@@ -63,7 +63,12 @@ pub async fn run_cluster(
         Place::At(path) => RunDir::create_at(path)?,
         Place::Below(root) => {
             let now = jiff::Zoned::now();
-            RunDir::create(root, &scenario.name, &now, &request.seed.to_string())?
+            RunDir::create(
+                root,
+                &scenario.name,
+                &now,
+                &results::seed::display(&request.seed),
+            )?
         }
     };
     directory.write_plan(&serde_json::json!({

@@ -45,7 +45,7 @@ impl Ports {
         if numbers.len() < count {
             return Err(io::Error::new(
                 io::ErrorKind::AddrInUse,
-                format!("there are no {count} free ports in {RANGE:?}"),
+                format!("not enough free ports in {RANGE:?} (need {count})"),
             ));
         }
         Ok(Self {

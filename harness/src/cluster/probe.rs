@@ -23,11 +23,11 @@ pub(super) async fn get(port: u16, path: &str) -> Result<(u16, String), String> 
     let nothing = reader.bytes().is_empty();
     let patience_s = PATIENCE.as_secs();
     Err(match ended {
-        Err(_) if nothing => format!("there is no answer after {patience_s} seconds."),
+        Err(_) if nothing => format!("no response after {patience_s} seconds."),
         Err(_) => format!("{} after {patience_s} seconds.", unfinished(&reader)),
-        Ok(Err(error)) if nothing => format!("there is no answer: {error}."),
-        Ok(Ok(())) if nothing => "the connection ended without an answer.".to_owned(),
-        Ok(_) => format!("{} when the connection ended.", unfinished(&reader)),
+        Ok(Err(error)) if nothing => format!("no response: {error}."),
+        Ok(Ok(())) if nothing => "the connection closed without a response.".to_owned(),
+        Ok(_) => format!("{} when the connection closed.", unfinished(&reader)),
     })
 }
 
@@ -58,13 +58,15 @@ fn unfinished(reader: &AnswerReader) -> String {
         .iter()
         .find(|(name, _)| name.eq_ignore_ascii_case("content-length"));
     if let Some((_, length)) = length {
-        return format!("its Content-Length is {length}, and fewer bytes had come");
+        return format!("the body was still shorter than its Content-Length of {length}");
     }
     let text = String::from_utf8_lossy(reader.bytes());
     let begins: String = text.chars().take(SHOWN).collect();
     match headers.is_empty() {
-        true => format!("no HTTP answer, but something that begins with {begins:?}"),
-        false => "the answer was not whole".to_owned(),
+        true => {
+            format!("expected an HTTP response, but had received data starting with {begins:?}")
+        }
+        false => "the response was incomplete".to_owned(),
     }
 }
 
@@ -110,12 +112,13 @@ mod tests {
         let wrong = async |answer| found(answer, true).await.expect_err("is wrong");
         assert_eq!(
             wrong("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok").await,
-            "its Content-Length is 3, and fewer bytes had come when the connection ended."
+            "the body was still shorter than its Content-Length of 3 when the connection closed."
         );
         assert_eq!(
             wrong("+OK\r\n").await,
-            "no HTTP answer, but something that begins with \"+OK\\r\\n\" when the connection ended."
+            "expected an HTTP response, but had received data starting with \"+OK\\r\\n\" when \
+             the connection closed."
         );
-        assert_eq!(wrong("").await, "the connection ended without an answer.");
+        assert_eq!(wrong("").await, "the connection closed without a response.");
     }
 }

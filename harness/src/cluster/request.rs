@@ -34,7 +34,7 @@ pub enum ClusterError {
     #[error(transparent)]
     Directory(#[from] RunDirError),
     /// The programs cannot be copied.
-    #[error("the programs in {} cannot be copied: {source}", dir.display())]
+    #[error("cannot copy the programs in {}: {source}", dir.display())]
     Copy {
         /// Where they are.
         dir: PathBuf,
@@ -42,6 +42,6 @@ pub enum ClusterError {
         source: std::io::Error,
     },
     /// There are no ports, or no links.
-    #[error("the links between the programs cannot be made: {0}")]
+    #[error("cannot set up the links between the programs: {0}")]
     Links(std::io::Error),
 }

@@ -28,30 +28,30 @@ const MEMORY_MIB: u32 = 8192;
 /// The sandbox of programs.
 #[derive(Debug, Args, Clone, Serialize, Deserialize)]
 pub(crate) struct SandboxFlags {
-    /// Whether programs are shut off from each other and from the rest of the machine.
+    /// Isolate programs from each other and from the host.
     #[arg(long, value_enum, default_value_t = Mode::Auto, env = "SPLITBRAIN_SANDBOX")]
     sandbox: Mode,
 
-    /// Let programs read this too; may be repeated.
+    /// Allow programs to read this path. Can be repeated.
     #[arg(long, value_name = "DIR", value_parser = |path: &str| std::fs::metadata(path).map(|_| PathBuf::from(path)))]
     sandbox_read: Vec<PathBuf>,
 
-    /// Pass this environment variable on to programs; may be repeated.
+    /// Pass this environment variable to the programs under test. Can be repeated.
     #[arg(long, value_name = "NAME", value_parser = variables::name)]
     env: Vec<String>,
 
-    /// The memory that a process in the sandbox may allocate, in MiB. [default: 8192]
+    /// Memory limit for each sandboxed process, in MiB [default: 8192]
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(16..))]
     memory_limit: Option<u32>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 enum Mode {
-    /// As far as this machine allows.
+    /// Use every protection that this machine supports.
     Auto,
-    /// Fully, or nothing is run.
+    /// Require a full sandbox.
     On,
-    /// Not at all: programs have your rights.
+    /// Run programs with your permissions.
     Off,
 }
 
@@ -87,7 +87,9 @@ impl SandboxFlags {
         };
         if self.sandbox == Mode::On && !open.is_empty() {
             return Err(format!(
-                "--sandbox on: this machine has no full sandbox; open: {}.\n`splitbrain doctor` says why, and --sandbox auto takes what there is",
+                "--sandbox on: a full sandbox is not available on this machine (not isolated: \
+                 {}).\nRun `splitbrain doctor` for details, or use --sandbox auto to accept a \
+                 partial sandbox",
                 open.join(", ")
             ));
         }

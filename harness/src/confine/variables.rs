@@ -67,7 +67,9 @@ fn passed() -> impl Iterator<Item = &'static str> {
 /// The argument of `--env`.
 pub(super) fn name(text: &str) -> Result<String, String> {
     match text.split_once('=') {
-        Some((name, _)) => Err(format!("write {text} before the command, and --env {name}")),
+        Some((name, _)) => Err(format!(
+            "expected only a variable name: put {text} before the command and pass --env {name}"
+        )),
         None => Ok(text.to_owned()),
     }
 }

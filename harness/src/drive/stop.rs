@@ -17,7 +17,7 @@ impl Stop<'_> {
 
     /// Remembers why the run stops, and says it.
     pub(crate) fn remember(&mut self, cause: Cause) -> String {
-        let text = cause.to_string();
+        let text = cause.as_str().to_owned();
         *self.cause = Some(cause);
         text
     }

@@ -114,7 +114,10 @@ fn root() -> io::Result<PathBuf> {
     if found.is_dir() && found.uid() == user.as_raw() {
         Ok(root)
     } else {
-        let what = format!("{} belongs to somebody else", root.display());
+        let what = format!(
+            "{} is not a directory owned by the current user",
+            root.display()
+        );
         Err(io::Error::other(what))
     }
 }
@@ -131,7 +134,7 @@ fn free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> 
         }
     }
     Err(io::Error::other(format!(
-        "more than {SLOTS} runs at a time"
+        "more than {SLOTS} concurrent runs"
     )))
 }
 

@@ -16,6 +16,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::Verdict;
+use checker::run::display_text;
 use results::document::{GradeDocument, ItemResult};
 use results::{Exit, VerdictDocument};
 use tokio::time::Instant;
@@ -116,7 +117,7 @@ pub async fn grade(
     let items = results.map(|(item, result)| match (result, &start) {
         (Some(result), _) => result,
         (None, Some(start)) => points::without_start(item, start),
-        (None, None) => points::undecided(item, "was not run".to_owned()),
+        (None, None) => points::undecided(item, "not run".to_owned()),
     });
     let items = items.collect();
     let dir = request
@@ -225,6 +226,7 @@ impl<'a> Grader<'a> {
                         return;
                     }
                     Cause::Limit(limit) | Cause::Machine(limit) => {
+                        let limit = display_text(&limit).into_owned();
                         let undecided = |item| points::undecided(item, limit.clone());
                         pair.iter().map(|(_, item, _)| undecided(item)).collect()
                     }
@@ -261,7 +263,7 @@ impl<'a> Grader<'a> {
     /// Grades an item as a suite of its own.
     async fn part(&mut self, item: &Item) -> ItemResult {
         let Some(mut part) = self.request.parts.get(&item.id).cloned() else {
-            return points::undecided(item, "there is no suite".to_owned());
+            return points::undecided(item, "the suite was not loaded".to_owned());
         };
         part.dir = self.request.dir.join(&item.id);
         let document = Box::pin(grade(&part, &mut Nested(self.watcher), self.stop)).await;
@@ -275,7 +277,7 @@ impl<'a> Grader<'a> {
         let begun = Instant::now();
         let seeds = order.seeds.from(self.request.seed);
         let Some(program) = &self.request.program else {
-            return points::undecided(item, "there is no program (--bin)".to_owned());
+            return points::undecided(item, "no program given (use --bin)".to_owned());
         };
         let dir = self.request.dir.join(&item.id);
         let mut runs = Vec::new();
@@ -318,7 +320,7 @@ impl<'a> Grader<'a> {
         let request = self.request;
         let scenario = request.scenarios.get(&item.id);
         let Some(scenario) = scenario else {
-            return points::undecided(item, "there is no scenario".to_owned());
+            return points::undecided(item, "the scenario was not loaded".to_owned());
         };
         let cluster = ClusterRequest {
             scenario,
@@ -351,7 +353,7 @@ fn has_endless_loop(run: &VerdictDocument) -> bool {
 async fn transcript(request: &GradeRequest, item: &Item, case: &Case, cpu: Duration) -> ItemResult {
     let dir = request.dir.join(&item.id);
     let Some(program) = &request.program else {
-        return points::undecided(item, "there is no program (--bin)".to_owned());
+        return points::undecided(item, "no program given (use --bin)".to_owned());
     };
     let program = program.for_item(&item.id, &request.suite.name);
     let done = run_transcript(case, &program, &dir, cpu).await;

@@ -19,7 +19,7 @@ const GENERAL: &[&str] = &["protocol", "crash", "progress"];
 pub(super) fn of_transcript(item: &Item, done: Result<TranscriptRun, String>) -> ItemResult {
     let run = match done {
         Ok(run) => run,
-        Err(error) => return undecided(item, format!("could not be done: {error}")),
+        Err(error) => return undecided(item, format!("could not be run: {error}")),
     };
     if matches!(run.ending, Ending::NotStarted(_)) {
         // Missing output is irrelevant then.
@@ -104,7 +104,7 @@ pub(super) fn of_runs(
     let judged: Vec<(Verdict, String)> = runs.iter().map(|run| judge(run, expect)).collect();
     let worst = judged.iter().max_by_key(|(verdict, _)| *verdict);
     let Some((verdict, _)) = worst else {
-        return undecided(item, "no run was done".to_owned());
+        return undecided(item, "no runs were executed".to_owned());
     };
     let like_worst = judged.iter().zip(&runs).filter(|((v, _), _)| v == verdict);
     let first = like_worst.min_by_key(|((_, note), _)| note.is_empty());
@@ -138,19 +138,16 @@ fn judge(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, St
     match run.verdict {
         Verdict::Valid => (
             Verdict::Invalid,
-            "was meant to fail, but passed every check".to_owned(),
+            "expected to fail, but passed every check".to_owned(),
         ),
         Verdict::Unknown => (Verdict::Unknown, run.summary.clone()),
         Verdict::Invalid if by_its_task => (
             Verdict::Valid,
-            format!("failed, as it was meant to: {}", run.summary),
+            format!("failed as expected: {}", run.summary),
         ),
         Verdict::Invalid => (
             Verdict::Invalid,
-            format!(
-                "failed, but not by what it was meant to show: {}",
-                run.summary
-            ),
+            format!("failed, but not for the expected reason: {}", run.summary),
         ),
     }
 }
@@ -228,7 +225,7 @@ pub(super) fn of_part(item: &Item, grade: &GradeDocument) -> ItemResult {
 pub(super) fn without_start(item: &Item, start: &VerdictDocument) -> ItemResult {
     ItemResult {
         cause: start.cause().to_owned(),
-        note: format!("was not run: {}", start.summary),
+        note: format!("not run: {}", start.summary),
         ..row(item, Verdict::Invalid)
     }
 }

@@ -249,7 +249,7 @@ fn a_suite_becomes_a_table_with_points() {
         "echo: expected \"ho\", got \"hi\""
     );
     assert!(wrong.details[0].contains("expected line 1"));
-    assert_eq!(document.items[3].note, "there is no scenario");
+    assert_eq!(document.items[3].note, "the scenario was not loaded");
     assert_eq!(watcher.begun, ["right", "wrong", "run", "cluster"]);
     assert_eq!(watcher.ended, watcher.begun);
     assert!(watcher.events > 10);

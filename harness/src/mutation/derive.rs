@@ -84,14 +84,14 @@ fn why_untested(variant: Variant, baselines: &[Baseline]) -> Untested {
     let is_for_one_node = |workload: &Workload| workload.options.node_count == 1;
     match variant {
         Variant::ForgetOnRestart if baselines.iter().any(|one| one.writes_files) => {
-            Untested::Gap("The program writes files, but no item restarts it.")
+            Untested::Gap("The program writes files, but no suite item restarts the program.")
         }
         Variant::ForgetOnRestart if baselines.iter().all(|one| one.result.runs.is_empty()) => {
             Untested::Gap("No item restarts the program.")
         }
         Variant::ForgetOnRestart => Untested::NotApplicable("The program writes no files."),
         Variant::DropUpdates if targets().all(|target| target.workload.is_some()) => {
-            Untested::NotApplicable("All requests of the workload are read-only.")
+            Untested::NotApplicable("All of the workload's requests are read-only.")
         }
         Variant::RefuseRequests | Variant::DropUpdates | Variant::StaleReads => {
             Untested::Gap("No item sends a request.")

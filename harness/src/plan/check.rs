@@ -17,7 +17,7 @@ impl Plan {
         if self.schema != SCHEMA {
             let schema = &self.schema;
             return Err(PlanError::Impossible(format!(
-                "its format is `{schema}`, and this version reads `{SCHEMA}`"
+                "unsupported format `{schema}`, expected `{SCHEMA}`"
             )));
         }
         validate(&self.options)?;
@@ -25,7 +25,7 @@ impl Plan {
         if self.node_ids != self.options.node_ids() {
             let ids = self.node_ids.len();
             return Err(PlanError::Impossible(format!(
-                "it names {ids} nodes where node_count is {nodes}; they are n0, n1, ..."
+                "node_ids (length {ids}) must be n0, n1, ... and match node_count ({nodes})"
             )));
         }
         for (n, fault) in self.faults.iter().enumerate() {
@@ -44,11 +44,11 @@ impl PlannedFault {
         const LONGEST_NS: u64 = LONGEST_S as u64 * 1_000_000_000;
         if self.begin_ns > self.end_ns || self.end_ns > LONGEST_NS {
             let (begin, end) = (self.begin_ns, self.end_ns);
-            return Some(format!("lasts from {begin} ns to {end} ns"));
+            return Some(format!("has an invalid time range: {begin} ns to {end} ns"));
         }
         if let Some(node) = self.action.nodes().into_iter().find(|node| *node >= nodes) {
             return Some(format!(
-                "hits node {node}, and the last of {nodes} is {}",
+                "targets node {node}, but the highest node index is {}",
                 nodes - 1
             ));
         }
@@ -57,7 +57,7 @@ impl PlannedFault {
             FaultAction::Skew { change, .. } => change.is_possible(),
             FaultAction::Kill(_) | FaultAction::Pause(_) => true,
         };
-        (!is_possible).then(|| format!("has a number that is out of range: {}", self.what))
+        (!is_possible).then(|| format!("has a value that is out of range: {}", self.what))
     }
 }
 
@@ -100,7 +100,7 @@ mod tests {
         let edits: [(Edit, &str); 7] = [
             (
                 |p| p.schema = "splitbrain/plan/9".to_owned(),
-                "its format is",
+                "unsupported format",
             ),
             (
                 |p| p.options.node_count = 1_000_000_000,
@@ -109,13 +109,16 @@ mod tests {
             (|p| p.options.rate = -1.0, "--rate must be"),
             (
                 |p| p.node_ids.clear(),
-                "it names 0 nodes where node_count is 5",
+                "node_ids (length 0) must be n0, n1, ... and match node_count (5)",
             ),
             (
                 |p| p.faults[0].action = FaultAction::Kill(vec![7]),
-                "fault 1 hits node 7, and the last of 5 is 4",
+                "fault 1 targets node 7, but the highest node index is 4",
             ),
-            (|p| p.faults[0].end_ns = u64::MAX, "fault 1 lasts from"),
+            (
+                |p| p.faults[0].end_ns = u64::MAX,
+                "fault 1 has an invalid time range",
+            ),
             (
                 |p| {
                     let change = ClockChange {
@@ -125,7 +128,7 @@ mod tests {
                     let nodes = vec![0];
                     p.faults[0].action = FaultAction::Skew { nodes, change };
                 },
-                "fault 1 has a number that is out of range",
+                "fault 1 has a value that is out of range",
             ),
         ];
         for (edit, expected) in edits {

@@ -118,7 +118,9 @@ impl FromStr for Numbers {
             r.iter().all(|(first, last)| first <= last) && r.windows(2).all(|w| w[0].1 < w[1].0)
         };
         ranges.filter(ascending).map(Self).ok_or_else(|| {
-            format!("`{text}` is no list of numbers: expected ascending ranges like 0-17,19,22-")
+            format!(
+                "invalid list of numbers `{text}`: expected ascending ranges such as 0-17,19,22-"
+            )
         })
     }
 }

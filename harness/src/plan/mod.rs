@@ -45,8 +45,8 @@ pub struct Plan {
 pub enum PlanError {
     /// A fault between nodes in a run with a single node.
     #[error(
-        "`--nemesis {fault}` needs at least 2 nodes, because it acts between nodes; this run has \
-         {nodes}. Use --node-count, or leave {fault} out."
+        "`--nemesis {fault}` affects messages between nodes and needs at least 2 nodes, but this \
+         run has {nodes}. Raise --node-count, or remove {fault}."
     )]
     Alone {
         /// The fault.
@@ -56,8 +56,8 @@ pub enum PlanError {
     },
     /// Clock skew in a run in real time.
     #[error(
-        "`--nemesis skew` exists in virtual time only, and this run would have the machine's clock: \
-         {why}. Leave skew out, or see `splitbrain doctor` for what virtual time needs."
+        "`--nemesis skew` requires virtual time, but this run would use real time: {why}. Remove \
+         skew, or run `splitbrain doctor` to check for virtual time support."
     )]
     SkewInRealTime {
         /// Why the run is not in virtual time.
@@ -190,7 +190,7 @@ mod tests {
         let refused = refuse_what_needs_virtual_time(&skew, "ptrace is denied");
         let text = refused.expect_err("real time").to_string();
         assert!(
-            text.contains("clock: ptrace is denied. Leave skew out"),
+            text.contains("real time: ptrace is denied. Remove skew"),
             "{text}"
         );
         assert!(refuse_what_needs_virtual_time(&options(1, &[Fault::Kill]), "").is_ok());

@@ -27,7 +27,7 @@ pub struct Recorded {
 #[derive(Debug, thiserror::Error)]
 pub enum RecordedError {
     /// There is no run at this path.
-    #[error("{}: there is no such run. `splitbrain list runs` shows the runs there are", path.display())]
+    #[error("{}: no such run. Use `splitbrain list runs` to see the recorded runs", path.display())]
     Missing {
         /// The requested path.
         path: PathBuf,
@@ -36,12 +36,12 @@ pub enum RecordedError {
     #[error(transparent)]
     Directory(#[from] RunDirError),
     /// The file of its workload is broken, for instance after it was edited.
-    #[error("the file of the workload is broken:\n\n{0}")]
+    #[error("invalid workload file:\n\n{0}")]
     Workload(#[from] FileErrors),
     /// A run of a cluster is in real time and cannot be replayed.
     #[error(
-        "{} is the run of a cluster, which has the machine's clock and does not repeat. `{again}` \
-         runs it anew",
+        "cannot replay {}: cluster runs use real time and are not deterministic. To start a new \
+         run, use `{again}`",
         path.display()
     )]
     Cluster {
@@ -51,7 +51,7 @@ pub enum RecordedError {
         again: String,
     },
     /// Its plan contradicts itself, for instance after it was edited.
-    #[error("{} cannot be followed: {source}", path.display())]
+    #[error("invalid plan {}: {source}", path.display())]
     Impossible {
         /// The file.
         path: PathBuf,
@@ -60,8 +60,8 @@ pub enum RecordedError {
     },
     /// Its plan does not have the format of this version.
     #[error(
-        "{} is not a plan that this version understands: {source}. It was written by another \
-         version, or edited",
+        "cannot parse the plan {}: {source}. The file may have been edited or created by another \
+         version of Splitbrain",
         path.display()
     )]
     Plan {
@@ -181,7 +181,11 @@ impl Recorded {
     #[must_use]
     pub fn place_beside(&self, now: &jiff::Zoned) -> PathBuf {
         let parent = self.directory.path().parent().unwrap_or(Path::new("."));
-        let name = format!("{}-{}", now.strftime("%Y%m%dT%H%M%S"), self.plan.seed);
+        let name = format!(
+            "{}-{}",
+            now.strftime("%Y%m%dT%H%M%S"),
+            results::seed::display(&self.plan.seed)
+        );
         let names = std::iter::once(name.clone()).chain((2..).map(|n| format!("{name}-{n}")));
         let mut free = names.map(|n| parent.join(n)).filter(|p| !p.exists());
         free.next().unwrap_or_else(|| parent.join(name))

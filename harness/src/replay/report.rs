@@ -64,12 +64,12 @@ pub fn in_a_sentence(comparison: &Comparison) -> String {
     let divergence = match comparison {
         Comparison::Same { lines, .. } => {
             let lines = grouped(*lines);
-            return format!("A second run gave the same {lines} journal lines.");
+            return format!("A second run produced an identical journal ({lines} lines).");
         }
         Comparison::Different(divergence) => divergence,
     };
     let number = grouped(divergence.line);
-    let not_the_same = "A second run of the same plan was not the same:";
+    let not_the_same = "A second run of the same plan diverged:";
     // Time and description of the line; an unreadable line has no time.
     let parts = |line: &str| match line.split_once("  ") {
         Some((time, what)) => (time.to_owned(), window(what, 0).0),
@@ -81,8 +81,8 @@ pub fn in_a_sentence(comparison: &Comparison) -> String {
         && what == same
     {
         return format!(
-            "{not_the_same} line {number} of the journal, `{what}`, came at {then} the first time \
-             and at {again} the second time."
+            "{not_the_same} journal line {number}, `{what}`, occurred at {then} in the first run \
+             and at {again} in the second."
         );
     }
     let quoted = |part: Option<(String, String)>| match part {
@@ -90,8 +90,8 @@ pub fn in_a_sentence(comparison: &Comparison) -> String {
         None => "missing".to_owned(),
     };
     format!(
-        "{not_the_same} line {number} of the journal, at {}, was {} the first time and {} the \
-         second time.",
+        "{not_the_same} journal line {number}, at {}, was {} in the first run and {} in the \
+         second.",
         seconds(divergence.time_ns),
         quoted(first),
         quoted(second)
@@ -102,11 +102,11 @@ fn same(lines: u64, hash: &str, cut_off: bool) -> String {
     let lines = grouped(lines);
     if cut_off {
         return format!(
-            "The replay is the same as far as the recorded run came: {lines} journal lines, hash \
-             {hash}.\n"
+            "The replay is identical up to the point where the recording ends: {lines} journal \
+             lines, hash {hash}.\n"
         );
     }
-    format!("The replay is the same: {lines} journal lines, hash {hash}.\n")
+    format!("The replay is identical: {lines} journal lines, hash {hash}.\n")
 }
 
 fn different(divergence: &Divergence, is_expected: bool) -> String {
@@ -121,14 +121,14 @@ fn different(divergence: &Divergence, is_expected: bool) -> String {
     let surprise = if is_expected {
         ""
     } else {
-        "The replay is not the same. "
+        "The replay diverged. "
     };
     let mut text = format!(
-        "{surprise}The first difference is line {} of the journal, at {}:\n\n",
+        "{surprise}The first difference is in journal line {}, at {}:\n\n",
         grouped(*line),
         seconds(*time_ns)
     );
-    let ended = "(the journal has ended)".to_owned();
+    let ended = "(end of journal)".to_owned();
     let first = first.clone().unwrap_or_else(|| ended.clone());
     let second = second.clone().unwrap_or(ended);
     let at = first_difference(&first, &second);
@@ -139,7 +139,7 @@ fn different(divergence: &Divergence, is_expected: bool) -> String {
     if !before.is_empty() {
         let _ = writeln!(
             text,
-            "\nBefore that, the same in both, about {}:\n",
+            "\nPreceding events involving {} (identical in both runs):\n",
             about.join(" and ")
         );
         for line in before {
@@ -153,21 +153,22 @@ fn reasons(around: &Circumstances) -> String {
     let mut text = String::new();
     match &around.changes {
         None => text.push_str(
-            "\nThe run has no environment.json, so it is not known what changed since.\n",
+            "\nThe run has no environment.json, so changes to the environment cannot be \
+             detected.\n",
         ),
         Some(changes) if changes.is_empty() => text.push_str(
-            "\nNothing that is known of the environment has changed since. Then the program uses \
-             something\nthat virtual time does not cover, or this is a bug of Splitbrain.\n",
+            "\nNo change to the environment was detected. The program may depend on something \
+             that\nvirtual time does not control, or this may be a bug in Splitbrain.\n",
         ),
         Some(changes) => {
-            text.push_str("\nWhat has changed since the run was recorded:\n");
+            text.push_str("\nChanges since the run was recorded:\n");
             for change in changes {
                 let _ = writeln!(text, "  - {change}");
             }
         }
     }
     if !around.remarks.is_empty() {
-        text.push_str("\nWhat was noticed in the run:\n");
+        text.push_str("\nWarnings from the run:\n");
         for remark in &around.remarks {
             let _ = writeln!(text, "  - {remark}");
         }

@@ -46,7 +46,7 @@ impl Retest {
             Self::OtherFailure => "the replay fails in a different way",
             Self::NewFailure => "the replay now fails",
             Self::Passes => "the replay passes",
-            Self::Unknown => "the verdict of the replay is unknown",
+            Self::Unknown => "the result of the replay is UNKNOWN",
         };
         format!("The program changed since the run, and {outcome}.\n")
     }

@@ -1,5 +1,6 @@
 //! Describes lines of the journal.
 
+use checker::run::display_text;
 use results::run_dir::{JournalEvent, JournalLine};
 
 /// Time and description of a line, or the line itself if it cannot be parsed.
@@ -22,7 +23,7 @@ pub(super) fn seconds(time_ns: u64) -> String {
 fn sentence(line: &JournalLine<'_>) -> String {
     let src = line.src.as_deref().unwrap_or_default();
     let dest = line.dest.as_deref().unwrap_or_default();
-    let why = line.why.as_deref().unwrap_or_default();
+    let why = display_text(line.why.as_deref().unwrap_or_default());
     let message = match line.id {
         Some(id) => format!("message {id}"),
         None => "a message".to_owned(),
@@ -34,7 +35,7 @@ fn sentence(line: &JournalLine<'_>) -> String {
         }
         JournalEvent::Deliver => format!("{message} from {src} reaches {dest}"),
         JournalEvent::Drop => format!("{message} from {src} to {dest} is dropped: {why}"),
-        JournalEvent::Fault => why.to_owned(),
+        JournalEvent::Fault => why.into_owned(),
         JournalEvent::Node => format!("{src}: {why}"),
     }
 }

@@ -76,7 +76,7 @@ fn equal_journals_are_the_same_and_have_the_hash_of_the_file() {
     );
     let text = report(&comparison, &Circumstances::default());
     assert!(
-        text.starts_with("The replay is the same: 60 journal lines, hash blake3:"),
+        text.starts_with("The replay is identical: 60 journal lines, hash blake3:"),
         "{text}"
     );
 }

@@ -39,7 +39,7 @@ pub(super) struct Reproducibility {
 /// Looks what is possible.
 pub(super) fn choose(clock: Clock, plan: &Plan) -> Result<Chosen, RunError> {
     if clock == Clock::Real {
-        return real_time("real time was asked for".to_owned(), plan);
+        return real_time("requested with --time real".to_owned(), plan);
     }
     let settings = Settings {
         seed: plan.seed.stream("entropy").bits(),

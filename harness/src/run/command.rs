@@ -50,7 +50,11 @@ pub fn again_command(
     if let Some(dir) = dir {
         text += &format!(" --dir {}", quoted(&dir.to_string_lossy()));
     }
-    text += &format!(" --seed {seed}{}", confine::words());
+    text += &format!(
+        " --seed {}{}",
+        results::seed::display(&seed),
+        confine::words()
+    );
     let args = program.map_or(&[][..], |program| &program.args);
     if !args.is_empty() {
         text.push_str(" --");
@@ -81,7 +85,7 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
     words.push(quoted(&program.bin.to_string_lossy()));
     words.extend(flags(options));
     words.push("--seed".to_owned());
-    words.push(seed.to_string() + &confine::words());
+    words.push(results::seed::display(&seed) + &confine::words());
     if !program.args.is_empty() {
         words.push("--".to_owned());
         words.extend(program.args.iter().map(|a| quoted(a)));
@@ -161,7 +165,7 @@ mod tests {
         assert_eq!(
             test_command(&program, Seed(42), &options, Path::new("run")),
             "splitbrain test -w broadcast --bin './my node.py' --concurrency 2n --lenient \
-             --nemesis partition,kill --time-limit 20 --seed 0x2a -- -v 'it'\\''s'"
+             --nemesis partition,kill --time-limit 20 --seed 42 -- -v 'it'\\''s'"
         );
     }
 }

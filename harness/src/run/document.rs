@@ -122,9 +122,9 @@ fn summary(
 ) -> String {
     let judged = VerdictDocument::summarize(checks);
     match (cause, error) {
-        (Some(Cause::Machine(why)), _) => format!("the program could not be tested: {why}"),
+        (Some(why @ Cause::Machine(_)), _) => format!("the program could not be tested: {why}"),
         _ if verdict == Verdict::Invalid => judged,
-        (Some(cause), _) => format!("the run was stopped before its end: {cause}"),
+        (Some(cause), _) => format!("the run was stopped early: {cause}"),
         (None, Some(error)) => format!("the run could not be recorded: {error}"),
         (None, None) => judged,
     }
@@ -134,7 +134,7 @@ fn summary(
 fn stopped(plan: &Plan, stopped_ns: Option<u64>) -> String {
     stopped_ns.map_or_else(String::new, |ns| {
         format!(
-            " (stopped at the first violation, after {:.1} s of {})",
+            " (stopped at the first violation, after {:.1} of {} s)",
             ns as f64 / 1e9,
             plan.options.time_limit
         )

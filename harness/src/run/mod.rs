@@ -80,7 +80,7 @@ pub enum RunError {
     #[error("{0}")]
     Clock(vtime::Error),
     /// The nodes' directories cannot be made.
-    #[error("the nodes' directories cannot be made: {0}")]
+    #[error("cannot create the node directories: {0}")]
     Nodes(#[from] std::io::Error),
 }
 
@@ -133,8 +133,8 @@ pub async fn run_plan(
     let directory = match place {
         Place::At(path) => RunDir::create_at(path)?,
         Place::Below(root) => {
-            let now = jiff::Zoned::now();
-            RunDir::create(root, workload.name, &now, &plan.seed.to_string())?
+            let seed = results::seed::display(&plan.seed);
+            RunDir::create(root, workload.name, &jiff::Zoned::now(), &seed)?
         }
     };
     directory.write_plan(plan)?;
@@ -192,7 +192,7 @@ pub async fn run_plan(
     let mut verdict = document::write(plan, &directory, program, end);
     // Whatever nodes have left behind: there is a verdict by now.
     if let Some(Err(error)) = places.map(WorkPlace::hand_over) {
-        let what = format!("not all files of nodes are in the run directory: {error}");
+        let what = format!("some node files could not be moved to the run directory: {error}");
         verdict.remarks.push(what);
         document::save(&mut verdict, &directory);
     }

@@ -55,9 +55,7 @@ pub(super) async fn verify(
     let mut verdict = with_check(verdict, check_of(&comparison, &second));
     if !is_same {
         verdict.level = verdict.level.min(Level::Virtual);
-        verdict
-            .level_why
-            .push("a second run was not the same".to_owned());
+        verdict.level_why.push("a second run diverged".to_owned());
         verdict.replayable = false;
         verdict.replay = test_command(program, plan.seed, &plan.options, first.path());
     }
@@ -126,9 +124,9 @@ mod tests {
         assert_eq!(check.verdict, Verdict::Unknown);
         assert_eq!(
             check.summary,
-            "A second run of the same plan was not the same: line 812 of the journal, at \
-             12.034000000 s, was `n2 sends message 7 to n0: {\"ids\":[3,9]}` the first time and \
-             missing the second time. The second run is in runs/echo/x~."
+            "A second run of the same plan diverged: journal line 812, at 12.034000000 s, was `n2 \
+             sends message 7 to n0: {\"ids\":[3,9]}` in the first run and missing in the second. \
+             The second run is in runs/echo/x~."
         );
         let Comparison::Different(mut later) = divergence() else {
             panic!("they differ");
@@ -140,9 +138,9 @@ mod tests {
         let check = check_of(&Comparison::Different(later), Path::new("x~"));
         assert_eq!(
             check.summary,
-            "A second run of the same plan was not the same: line 812 of the journal, `n2 sends \
-             message 7 to n0: {\"ids\":[3,9]}`, came at 12.034000000 s the first time and at \
-             12.035000000 s the second time. The second run is in x~."
+            "A second run of the same plan diverged: journal line 812, `n2 sends message 7 to n0: \
+             {\"ids\":[3,9]}`, occurred at 12.034000000 s in the first run and at 12.035000000 s \
+             in the second. The second run is in x~."
         );
         let same = Comparison::Same {
             lines: 1234,
@@ -153,7 +151,7 @@ mod tests {
         assert_eq!(check.verdict, Verdict::Valid);
         assert_eq!(
             check.summary,
-            "A second run gave the same 1,234 journal lines."
+            "A second run produced an identical journal (1,234 lines)."
         );
     }
 }

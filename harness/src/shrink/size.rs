@@ -69,10 +69,10 @@ pub(super) fn network(plan: &Plan) -> String {
         words.push(format!("{}% lost", options.loss * 100.0));
     }
     if options.duplicate > 0.0 {
-        words.push(format!("{}% twice", options.duplicate * 100.0));
+        words.push(format!("{}% duplicated", options.duplicate * 100.0));
     }
     if words.is_empty() {
-        words.push("plain".to_owned());
+        words.push("default".to_owned());
     }
     words.join(", ")
 }

@@ -40,9 +40,9 @@ impl Step {
             Self::Nodes => "nodes",
             Self::TimeLimit => "time",
             Self::Operations => "operations",
-            Self::FaultLengths => "length of faults",
+            Self::FaultLengths => "fault duration",
             Self::Network => "network",
-            Self::Schedule => "order of threads",
+            Self::Schedule => "thread schedule",
         }
     }
 

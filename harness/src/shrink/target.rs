@@ -20,15 +20,11 @@ impl Target {
     /// An explanation, if no check fails.
     pub fn of(verdict: &VerdictDocument) -> Result<Self, String> {
         let was = match verdict.verdict {
-            Verdict::Unknown => format!("unknown ({})", verdict.summary),
-            _ => "valid".to_owned(),
+            Verdict::Unknown => format!("UNKNOWN ({})", verdict.summary),
+            other => other.label().to_owned(),
         };
-        Self::of_checks(&verdict.checks).ok_or_else(|| {
-            format!(
-                "it is {was}; only a run that is invalid can be shrunk, because something must \
-                 stay wrong in it"
-            )
-        })
+        Self::of_checks(&verdict.checks)
+            .ok_or_else(|| format!("its result is {was}, and only a failed run can be shrunk"))
     }
 
     /// The first of these checks that fails.

@@ -151,9 +151,9 @@ fn the_table_lists_every_reduction() {
          faults: 15 > 1, 6 runs\n\
          time: 20 s > 3.523 s, 14 runs\n\
          operations: 500 > 2, 24 runs\n\
-         length of faults: 26.632 s > 0.001 s, 1 runs\n\
-         network: 20 ms exponential, 5% lost > plain, 1 runs\n\
-         order of threads: explored, 1 in 8 > fair, 1 runs\n"
+         fault duration: 26.632 s > 0.001 s, 1 runs\n\
+         network: 20 ms exponential, 5% lost > default, 1 runs\n\
+         thread schedule: explored, 1 in 8 > fair, 1 runs\n"
     );
 }
 

@@ -30,7 +30,7 @@ impl fmt::Display for Undelivered {
             Self::Full { queued_bytes } => {
                 write!(
                     f,
-                    "the node does not read its stdin ({queued_bytes} bytes are waiting)"
+                    "the node is not reading its stdin ({queued_bytes} bytes queued)"
                 )
             }
             Self::StdinClosed => write!(f, "the node's stdin is closed"),

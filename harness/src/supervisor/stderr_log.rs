@@ -103,7 +103,7 @@ impl StderrLog {
         self.written_bytes += fits as u64;
         if fits < bytes.len() {
             let note = format!(
-                "\n[the rest is left out: the log is limited to {} bytes]\n",
+                "\n[truncated: the log is limited to {} bytes]\n",
                 self.limit_bytes
             );
             failed |= self.file.write_all(note.as_bytes()).is_err();
@@ -141,6 +141,6 @@ mod tests {
         assert!(log.truncated());
         assert_eq!(log.tail(), ["second", "third", "four"]);
         let file = std::fs::read_to_string(&path).unwrap();
-        assert!(file.starts_with("first\nseco\n[the rest"), "{file}");
+        assert!(file.starts_with("first\nseco\n[truncated"), "{file}");
     }
 }

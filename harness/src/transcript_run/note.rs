@@ -1,5 +1,6 @@
 //! The note in the result of a transcript case.
 
+use checker::run::display_text;
 use workloads::transcript::{Case, TranscriptResult};
 
 use super::Ending;
@@ -28,9 +29,10 @@ impl Outcome<'_> {
 
     pub(super) fn note(&self, result: &TranscriptResult) -> String {
         if let Ending::NotStarted(error) = self.ending {
+            let text = format!("could not be started: {}", display_text(&error.to_string()));
             return match error.hint() {
-                Some(hint) => format!("could not be started: {error} ({hint})"),
-                None => format!("could not be started: {error}"),
+                Some(hint) => format!("{text} ({})", display_text(&hint)),
+                None => text,
             };
         }
         let failed = !result.missing.is_empty();
@@ -52,8 +54,10 @@ impl Outcome<'_> {
             return None;
         };
         let End { how, error } = End::of(*status, self.stderr_tail);
-        let ended = format!("the program ended with {how}");
-        let text = error.map_or(ended.clone(), |error| format!("{error}; {ended}"));
+        let ended = format!("the program exited with {}", display_text(&how));
+        let text = error.map_or(ended.clone(), |error| {
+            format!("{}; {ended}", display_text(&error))
+        });
         status.is_bad().then_some(text)
     }
 
@@ -61,7 +65,7 @@ impl Outcome<'_> {
     fn stop(&self, failed: bool) -> Option<String> {
         match self.ending {
             Ending::TimedOut if failed => {
-                Some(format!("stopped after {} ms", self.case.limit_ms()))
+                Some(format!("timed out after {} ms", self.case.limit_ms()))
             }
             Ending::TooMuch => Some(format!(
                 "stopped because it wrote more than {} lines",
@@ -72,18 +76,20 @@ impl Outcome<'_> {
     }
 
     fn advice(&self, result: &TranscriptResult) -> Option<String> {
-        let how = self.flush_hint.map_or(String::new(), |h| format!(": {h}"));
+        let how = self
+            .flush_hint
+            .map_or(String::new(), |h| format!(": {}", display_text(h)));
         let silent = self.record.lines.is_empty() && !result.missing.is_empty();
         let may_be_stuck = silent && *self.ending == Ending::TimedOut;
         if may_be_stuck {
             return Some(format!(
-                "if it answers, the answers are stuck in a buffer, so flush after each line{how}"
+                "the output may be stuck in a buffer, so flush after each line{how}"
             ));
         }
         self.record.is_late().then(|| {
             format!(
-                "the answers came only when the input had ended, so in a cluster nobody would \
-                 get them; read line by line and flush after each line{how}"
+                "the responses arrived only after stdin was closed, which never happens in a \
+                 cluster. Read line by line and flush after each line{how}"
             )
         })
     }

@@ -83,7 +83,7 @@ fn answers_that_come_at_the_end_only_are_right_but_said() {
     let run = run(&case(1000), &late);
     assert_eq!(run.result.verdict, Verdict::Valid);
     assert!(
-        run.result.note.contains("only when the input had ended"),
+        run.result.note.contains("only after stdin was closed"),
         "{}",
         run.result.note
     );
@@ -97,9 +97,9 @@ fn silence_is_answered_with_how_to_flush() {
     assert_eq!(run.ending, Ending::TimedOut);
     assert_eq!(
         run.result.note,
-        "the program wrote nothing to stdout; stopped after 300 ms; if it answers, the answers \
-         are stuck in a buffer, so flush after each line: print(..., flush=True), or start the \
-         program with python3 -u"
+        "the program wrote nothing to stdout; timed out after 300 ms; the output may be stuck in \
+         a buffer, so flush after each line: use print(..., flush=True), or run the program with \
+         python3 -u"
     );
 }
 
@@ -110,7 +110,7 @@ fn an_error_at_the_start_is_quoted() {
     assert_eq!(run.result.verdict, Verdict::Invalid);
     assert_eq!(
         run.result.note,
-        "NameError: x in node.py:3; the program ended with exit code 1; the program wrote \
+        "NameError: x in node.py:3; the program exited with exit code 1; the program wrote \
          nothing to stdout"
     );
     assert_eq!(run.stderr_tail.len(), 2);
@@ -125,7 +125,7 @@ fn a_crash_after_all_answers_is_noted_and_only_decides_where_nothing_is_expected
         run_it
             .result
             .note
-            .ends_with("the program ended with exit code 3, and nothing on its stderr")
+            .ends_with("the program exited with exit code 3 (stderr was empty)")
     );
     let nothing = Case {
         expected: Vec::new(),
@@ -142,9 +142,7 @@ fn a_program_that_cannot_be_started_is_explained() {
     assert_eq!(run.result.verdict, Verdict::Invalid);
     assert!(matches!(run.ending, Ending::NotStarted(_)));
     assert!(
-        run.result
-            .note
-            .starts_with("could not be started: there is no file"),
+        run.result.note.starts_with("could not be started: file "),
         "{}",
         run.result.note
     );

@@ -58,57 +58,50 @@ fn a_violation_is_told_with_its_lines() {
     let (report, _, exit) = check(&history(BACK), &["--model", "register"]);
     assert_eq!(exit, Some(1), "{report}");
     insta::assert_snapshot!(told(&report), @r"
-    invalid: Process 0 read 1 (line 5), but 2 had replaced it in line 4.
-      Process 0 wrote 1 (line 1) and was done in line 2, before process 0 wrote 2
-      (line 3) began.
-      So 1 was there before 2.
-      Process 0 wrote 2 (line 3) and was done in line 4, before process 0 read 1
-      (line 5) began.
-      So 2 was there before 1.
-      Every value is written once, so one that was replaced does not come back.
-      line  process  operation
-      ────────────────────────
-      1-2   0        write 1
-      3-4   0        write 2
-      5-6   0        read 1
+    FAIL: Stale read: op 5 read 1, after op 3 had changed it to 2.
+      Op 1 wrote 1 and completed before op 3 started, so 1 is older than 2.
+      Op 3 completed before op 5 started.
+      No operation wrote 1 again.
+      op  process  operation
+      ──────────────────────
+      1   0        write 1
+      3   0        write 2
+      5   0        read 1
 
-      0: |- write 1 -| |- write 2 -| |- read 1 -|
+      0: |- op 1: write 1 -| |- op 3: write 2 -| |- op 5: read 1 -|
 
-    Usual causes: `splitbrain explain stale-read`
+    Explain:  splitbrain explain stale-read
 
-    The history is not linearizable. Of the weaker promises these hold:
-    monotonic-reads (a process never sees an older value than it saw before),
-    monotonic-writes and writes-follow-reads. `-v` shows all promises.
+    The history is not linearizable. These weaker consistency levels hold:
+    monotonic-reads (a client never sees an older value than it saw before),
+    monotonic-writes and writes-follow-reads. Use `-v` to see all consistency
+    levels.
     ");
     let (report, _, _) = check(&history(BACK), &["--model", "register", "-v"]);
-    let levels = report
-        .split_once("writes-follow-reads.\n")
-        .expect("levels")
-        .1;
+    let levels = &report[report.find("  consistency level  ").expect("levels")..];
     insta::assert_snapshot!(told(levels), @r"
-      level                holds  what it promises, or why it does not hold
-      ─────────────────────────────────────────────────────────────────────────────
-      linearizable         no     None of all orders of these 3 operations explains
-                                  what was read.
-      sequential           no     Process 0 read 1 (line 5), though it came after
-                                  this, whose value or a newer one was due: process
-                                  0 wrote 2 (line 3).
-      regular              no     the same
-      causal-convergence   no     the same
-      causal-memory        no     the same
-      causal               no     the same
-      pram                 no     the same
-      read-your-writes     no     the same
-      monotonic-reads      yes    a process never sees an older value than it saw
-                                  before
-      monotonic-writes     yes    who sees a write also sees what its writer had
-                                  written before
-      writes-follow-reads  yes    who sees a write also sees what its writer had
-                                  read before
-      eventual             ?      not decided: no reads after the last writes would
-                                  show it
-    Quorum visibility: 0 of 1 read found the newest acknowledged write, or one at
-    the same time. The others are at most 1 version behind (99 of 100 reads: 1).
+      consistency level    result   details
+      ──────────────────────────────────────────────────────────────────────────────
+      linearizable         FAIL     Stale read: no ordering of 3 operations can
+                                    explain the results.
+      sequential           FAIL     Stale read: op 5 read 1, although it comes after
+                                    a newer write (op 3 wrote 2).
+      regular              FAIL     same as above
+      causal-convergence   FAIL     same as above
+      causal-memory        FAIL     same as above
+      causal               FAIL     same as above
+      pram                 FAIL     same as above
+      read-your-writes     FAIL     same as above
+      monotonic-reads      PASS     a client never sees an older value than it saw
+                                    before
+      monotonic-writes     PASS     a client that sees a write also sees the
+                                    writer's earlier writes
+      writes-follow-reads  PASS     a client that sees a write also sees the values
+                                    its writer had read
+      eventual             UNKNOWN  undecided: there are not enough reads after the
+                                    last writes
+    Quorum visibility: 0 of 1 reads returned the latest acknowledged write or a
+    concurrent one. Stale reads were at most 1 version behind (p99: 1 version).
     ");
 }
 
@@ -131,13 +124,12 @@ fn what_cannot_be_decided_tells_what_is_known_and_what_it_would_take() {
     let (report, _, exit) = check(&sums(), &["--model", "counter", "--memory", "1"]);
     assert_eq!(exit, Some(3), "{report}");
     insta::assert_snapshot!(told(&report), @r"
-    unknown: 1 of 1 counters could not be decided; nothing wrong was found.
+    UNKNOWN: No violation was found, but the check did not finish.
 
-    Not decided: the memory was used up (--memory). Up to line 17 of 34 everything
-    fits. Every read is within what can have been added and subtracted by then. The
-    search is held up where 16 operations may have taken effect or not, and each of
-    them can double the work. What would be enough is not known before it is tried;
-    next: --memory 1024.
+    Inconclusive: the memory limit was reached (--memory). The history is consistent
+    up to line 17 of 34. Every read is within the range of possible totals. The
+    search stalled at a point with 16 pending operations, each of which can double
+    the work. The required limit cannot be estimated. Try --memory 1024.
     ");
     let (report, _, exit) = check(&sums(), &["--model", "counter"]);
     assert_eq!(exit, Some(1), "{report}");
@@ -177,7 +169,7 @@ fn a_budget_that_is_called_enough_is_enough() {
         let report = report.replace('\n', " ");
         let named = report
             .split_once("--memory ")
-            .and_then(|(_, rest)| rest.split_once(" is enough"));
+            .and_then(|(_, rest)| rest.split_once(" should be enough"));
         let named = named.unwrap_or_else(|| panic!("{report}")).0;
         let (report, _, exit) = run(named);
         assert_eq!(exit, Some(0), "{named}: {report}");
@@ -205,10 +197,10 @@ fn a_pipe_that_does_not_end_is_judged_while_it_comes() {
     drop(stdin);
     assert_eq!(exit, Some(1), "{report}");
     assert!(
-        report.starts_with("invalid: Process 0 read 1 (line 405)"),
+        report.starts_with("FAIL: Stale read: op 405 read 1"),
         "{report}"
     );
-    let stopped = "The history is not linearizable. Reading stopped there";
+    let stopped = "The history is not linearizable. Checking stopped at the first violation";
     assert!(unwrapped(&report).contains(stopped), "{report}");
 }
 
@@ -217,7 +209,7 @@ fn without_a_violation_all_is_told_at_the_end() {
     let flags = ["--model", "register", "--stop-on-violation"];
     let (report, _, exit) = check(&history(&BACK[..2]), &flags);
     assert_eq!(exit, Some(0), "{report}");
-    assert!(report.starts_with("valid: The history is linearizable.\n"));
+    assert!(report.starts_with("PASS: The history is linearizable.\n"));
     let (report, _, exit) = check(&history(BACK), &flags);
     assert_eq!(exit, Some(1), "{report}");
 }
@@ -250,7 +242,7 @@ fn long_values_make_no_long_pages() {
     let (report, _, exit) = check(&history(&back), &["--model", "register", "--html", &page]);
     assert_eq!(exit, Some(1), "{report}");
     assert!(report.len() < 5_000, "{report}");
-    let told = "Process 0 read \"aaaaaaaaaaaaaaaaaaaaaaa...aaaaaaa\" (30002 characters)";
+    let told = "op 5 read \"aaaaaaaaaaaaaaaaaaaaaaa...aaaaaaa\" (30002 characters)";
     assert!(unwrapped(&report).contains(told), "{report}");
     let length = std::fs::metadata(&page).expect("it was written").len();
     // The page has about 52,000 bytes; one value in full would add 30,000.
@@ -263,9 +255,9 @@ fn a_linearizable_history_is_valid() {
     let (report, _, exit) = check(&history(&ops), &["--model", "cas-register"]);
     assert_eq!(exit, Some(0), "{report}");
     insta::assert_snapshot!(told(&report), @r"
-    valid: The history is linearizable.
+    PASS: The history is linearizable.
 
-    No two operations overlapped: a history like this shows little.
+    No operations were concurrent, so this history is unlikely to reveal bugs.
     ");
 }
 
@@ -278,8 +270,10 @@ fn it_is_told_which_element_is_meant() {
     let history = format!("{before}\n{}\n", last.replace("7}", "true}"));
     let (report, _, exit) = check(&history, &["--model", "set"]);
     assert_eq!(exit, Some(1), "{report}");
-    let told = "invalid: About element 7: Process 0 found it (line 5) after it had been removed.";
+    let told =
+        "FAIL: Read after removal (element 7): op 5 found the element after op 3 had removed it.";
     assert!(unwrapped(&report).starts_with(told), "{report}");
+    assert!(unwrapped(&report).contains("element 7"), "{report}");
 }
 
 #[test]
@@ -317,41 +311,41 @@ fn weaker_levels_are_told_where_the_strongest_does_not_hold() {
     assert_eq!(exit, Some(1), "{report}");
     let levels = report.split_once("The strongest").expect("levels").1;
     insta::assert_snapshot!(told(levels), @r"
-     promise that holds is sequential:
-    all see the same order of the operations, but perhaps late.
-      level                holds  what it promises, or why it does not hold
-      ─────────────────────────────────────────────────────────────────────────────
-      linearizable         no     None of all orders of these 3 operations explains
-                                  what was read.
-      sequential           yes    all see the same order of the operations, but
-                                  perhaps late
-      regular              no     Process 1 read 1 (line 5), though it came after
-                                  this, whose value or a newer one was due: process
-                                  0 wrote 2 (line 3).
-      causal-convergence   yes    nobody sees an effect before its cause, and all
-                                  agree which write is the last
-      causal-memory        yes    nobody sees an effect before its cause, or goes
-                                  back to older values
-      causal               yes    nobody sees an effect before its cause
-      pram                 yes    the writes of each process are seen in the order
-                                  in which it did them
-      read-your-writes     yes    a process sees its own writes, or newer ones
-      monotonic-reads      yes    a process never sees an older value than it saw
-                                  before
-      monotonic-writes     yes    who sees a write also sees what its writer had
-                                  written before
-      writes-follow-reads  yes    who sees a write also sees what its writer had
-                                  read before
-      eventual             ?      not decided: no reads after the last writes would
-                                  show it
-    Quorum visibility: 1 of 2 reads found the newest acknowledged write, or one at
-    the same time. The others are at most 1 version behind, by at most 6.0 ms (99 of
-    100 reads: 1, 6.0 ms).
+     consistency level that holds is
+    sequential: all clients see operations in the same order, but reads may be
+    stale.
+      consistency level    result   details
+      ──────────────────────────────────────────────────────────────────────────────
+      linearizable         FAIL     Stale read: no ordering of 3 operations can
+                                    explain the results.
+      sequential           PASS     all clients see operations in the same order,
+                                    but reads may be stale
+      regular              FAIL     Stale read: op 5 read 1, although it comes after
+                                    a newer write (op 3 wrote 2).
+      causal-convergence   PASS     no client sees an effect before its cause, and
+                                    all clients agree on the last write
+      causal-memory        PASS     no client sees an effect before its cause or
+                                    goes back to an older value
+      causal               PASS     no client sees an effect before its cause
+      pram                 PASS     each client's writes are seen in the order it
+                                    made them
+      read-your-writes     PASS     a client sees its own writes, or newer ones
+      monotonic-reads      PASS     a client never sees an older value than it saw
+                                    before
+      monotonic-writes     PASS     a client that sees a write also sees the
+                                    writer's earlier writes
+      writes-follow-reads  PASS     a client that sees a write also sees the values
+                                    its writer had read
+      eventual             UNKNOWN  undecided: there are not enough reads after the
+                                    last writes
+    Quorum visibility: 1 of 2 reads returned the latest acknowledged write or a
+    concurrent one. Stale reads were at most 1 version and 6.0 ms behind (p99: 1
+    version and 6.0 ms).
     ");
     let (report, _, exit) = check(&stale, &["--model", "register", "--level", "sequential"]);
     assert_eq!(exit, Some(0), "{report}");
     assert!(
-        report.starts_with("valid: The history is sequential."),
+        report.starts_with("PASS: The history is sequentially consistent."),
         "{report}"
     );
     let (report, _, exit) = check(&stale, &["--model", "register", "--level", "regular"]);
@@ -359,7 +353,10 @@ fn weaker_levels_are_told_where_the_strongest_does_not_hold() {
     let twice = stale + &op(0, "write", "1", 20_000_000);
     let (report, _, exit) = check(&twice, &["--model", "register", "--level", "causal"]);
     assert_eq!(exit, Some(3), "{report}");
-    assert!(report.contains("1 was written more than once"), "{report}");
+    assert!(
+        unwrapped(&report).contains("1 was written more than once"),
+        "{report}"
+    );
     let (_, said, exit) = check("", &["--model", "stack", "--level", "causal"]);
     assert_ne!(exit, Some(0), "{said}");
 }
@@ -382,13 +379,13 @@ fn jepsen_writes_edn_and_keys_into_values() {
     );
     assert_eq!(exit, Some(1), "{report}");
     assert!(
-        report.contains("1 of 2 registers are not linearizable"),
+        report.contains("1 of 2 registers is not linearizable"),
         "{report}"
     );
     let (report, _, exit) = check(&(fits + &op(1, "read", "nil", "1")), &flags);
     assert_eq!(exit, Some(65), "{report}");
     assert!(
-        unwrapped(&report).contains("line 5: the value of an operation of several objects"),
+        unwrapped(&report).contains("line 5: with --independent, each value must be"),
         "{report}"
     );
 }
@@ -398,14 +395,14 @@ fn what_stands_before_a_mistake_is_judged() {
     let broken = history(BACK) + "nonsense";
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(1), "{report}");
-    let mistake = "Not all of the file was judged: line 7, column 2: This is not JSON";
+    let mistake = "Only part of the file was checked: line 7, column 2: Invalid JSON";
     assert!(unwrapped(&report).contains(mistake), "{report}");
     let broken = history(&BACK[..2]) + "nonsense";
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(65), "{report}");
     insta::assert_snapshot!(told(&report), @r"
-    unknown: line 5, column 2: This is not JSON: expected ident. An event is one
-    JSON object in one line. In `nonsense`.
+    UNKNOWN: line 5, column 2: Invalid JSON: expected ident. Each line must contain
+    one JSON object. Input: `nonsense`.
 
     The history is linearizable up to line 4.
     ");
@@ -416,15 +413,18 @@ fn what_cannot_be_judged_is_bad_data_and_says_where() {
     let (_, said, exit) = check(&history(&[("get", "1")]), &["--model", "register"]);
     assert_eq!(exit, Some(65), "{said}");
     assert!(
-        said.contains("line 1: a register has the functions read, write and cas"),
+        said.contains("line 1: unknown register function `get`"),
         "{said}"
     );
     let (_, said, exit) = check(&history(&[("cas", "[1,2]")]), &["--model", "register"]);
     assert_eq!(exit, Some(65), "{said}");
-    assert!(said.contains("see --model cas-register"), "{said}");
+    assert!(
+        unwrapped(&said).contains("Use `--model cas-register`"),
+        "{said}"
+    );
     let (_, said, exit) = check("", &["--model", "register"]);
     assert_eq!(exit, Some(65), "{said}");
-    assert!(said.contains("it holds no operation"), "{said}");
+    assert!(said.contains("contains no operations"), "{said}");
 }
 
 #[test]
@@ -457,7 +457,7 @@ fn half_a_character_is_a_value_like_others() {
     let (_, said, exit) = check(&history(&[("write", &deep)]), &["--model", "register"]);
     assert_eq!(exit, Some(65), "{said}");
     assert!(
-        said.contains("line 1: Lists and objects stand in each other"),
+        said.contains("line 1: Arrays and objects are nested"),
         "{said}"
     );
 }
@@ -476,7 +476,7 @@ fn what_was_proved_before_an_operation_that_is_refused_stays_proved() {
         let (report, _, exit) = check(&(twice.clone() + &refused), flags);
         assert_eq!(exit, Some(1), "{report}");
         assert!(
-            report.starts_with("invalid: One value came out twice"),
+            report.starts_with("FAIL: Duplicate removal: op 3 dequeued 1 and op 5 dequeued 1"),
             "{report}"
         );
     }
@@ -484,8 +484,8 @@ fn what_was_proved_before_an_operation_that_is_refused_stays_proved() {
     let (report, _, exit) = check(&(right + &refused), &["--model", "queue"]);
     assert_eq!(exit, Some(65), "{report}");
     insta::assert_snapshot!(told(&report), @r"
-    unknown: line 5: a drain that did not end may have taken any number of values,
-    which cannot be judged; take them out one by one
+    UNKNOWN: line 5: cannot check an indeterminate drain, because it may have
+    removed any number of values. Remove values one at a time instead
 
     The history is linearizable up to line 4.
     ");
@@ -496,7 +496,7 @@ fn transactions_are_not_there_yet() {
     let (_, said, exit) = check(&history(&[("txn", "[]")]), &["--model", "kv"]);
     assert_eq!(exit, Some(65), "{said}");
     assert!(
-        said.contains("line 1: transactions (`txn`) cannot be judged yet"),
+        said.contains("line 1: this model does not support transactions"),
         "{said}"
     );
 }

@@ -33,8 +33,9 @@ fn a_program_that_does_not_read_its_port_is_told_where_it_listens() {
     let ports = scene.read("server/ports.txt");
     let (port, other) = ports.split_once(' ').expect("two ports");
     let expected = format!(
-        "server accepted no connection on port {port} of its PORT within 2 s. It listens on \
-         {other}: does it read PORT from its environment? It wrote nothing."
+        "server did not accept a connection on port {port} (from PORT) within 2 s. The program \
+         is listening on {other} instead. Check that it reads the PORT environment variable. It \
+         produced no output."
     );
     assert_eq!(told, expected);
 }
@@ -54,9 +55,8 @@ fn a_program_that_listens_on_another_address_is_told_on_which() {
     );
     let port = scene.read("server/ports.txt");
     let expected = format!(
-        "server accepted no connection on port {port} of its PORT within 2 s. It listens on this \
-         port, but only on the address 127.0.0.2: it has to listen on 127.0.0.1. Its last output: \
-         listening."
+        "server did not accept a connection on port {port} (from PORT) within 2 s. The program \
+         is bound to 127.0.0.2 but must listen on 127.0.0.1. Last output: listening."
     );
     assert_eq!(told, expected);
 }

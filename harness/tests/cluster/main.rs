@@ -97,9 +97,17 @@ fn a_fault_that_never_began_is_no_pass() {
 #[test]
 fn whoever_does_not_come_up_is_named_with_what_to_do() {
     for (flaw, kind, words) in [
-        ("no-port", "never-ready", "the port in the variable PORT"),
+        (
+            "no-port",
+            "never-ready",
+            "the port given by the PORT environment variable",
+        ),
         ("syntax", "never-ready", "SyntaxError"),
-        ("missing", "no-program", "There is no directory `peer2`"),
+        (
+            "missing",
+            "no-program",
+            "The directory `peer2` for peer2 does not exist",
+        ),
     ] {
         let mut scene = Scene::new(flaw, &[("FLAW", flaw)]).ready_within(1.0);
         match flaw {

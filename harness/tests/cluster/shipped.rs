@@ -82,13 +82,13 @@ fn gossip_failing(item: &str, wrong: Wrong<'_>) -> Vec<String> {
     failing("gossip-max", item, &files)
 }
 
-const LARGE: &str = "the large file was downloaded whole";
-const RESULT: &str = "result.txt tells what became of each";
+const LARGE: &str = "the large file was downloaded completely";
+const RESULT: &str = "result.txt lists the outcome of each download";
 const SERVED: &str = "the server serves the large file";
-const MISSING: &str = "what is not there is a 404";
+const MISSING: &str = "a missing file returns 404";
 const ESCAPES: [&str; 2] = [
-    "nothing leads out of the directory",
-    "nothing leads out of it in other letters",
+    "path traversal is rejected",
+    "percent-encoded path traversal is rejected",
 ];
 
 #[test]
@@ -108,7 +108,7 @@ fn right_gossip_passes_every_item() {
 #[test]
 fn a_client_that_does_not_try_again_is_caught() {
     let never = [("time.monotonic() > deadline", "True")];
-    let ended = "the client ended with exit code 0";
+    let ended = "the client exited with code 0";
     for item in ["cut-off", "reset"] {
         let failing = files_failing(item, &[], &never);
         assert_eq!(failing, [LARGE, RESULT, ended], "{item}");

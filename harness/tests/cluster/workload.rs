@@ -129,7 +129,8 @@ fn a_stale_read_is_tied_to_what_was_sent() {
     let anomaly = &consistency["anomalies"][0];
     assert_eq!(anomaly["type"], "stale-read");
     let summary = anomaly["summary"].as_str().expect("a sentence");
-    assert!(summary.starts_with("Process 1 read \"w-"), "{summary}");
+    assert!(summary.starts_with("Stale read on key "), "{summary}");
+    assert!(summary.contains(" read \"w-"), "{summary}");
     // The messages are the requests of these clients, and the answers to them.
     let ids = anomaly["messages"].as_array().expect("messages");
     let ops = anomaly["ops"].as_array().expect("operations");
@@ -164,11 +165,9 @@ fn a_store_that_is_asked_for_something_else_is_told_so() {
     let progress = check(&verdict, "progress");
     assert_eq!(progress["verdict"], "invalid", "{verdict:#}");
     let summary = progress["summary"].as_str().expect("a sentence");
-    assert!(summary.starts_with("No write was acknowledged. PUT /store/{key}: answered 404"));
-    assert!(
-        summary.contains("Give it in [workload.write]."),
-        "{summary}"
-    );
+    assert!(summary.starts_with("No write was acknowledged. PUT /store/{key} failed"));
+    assert!(summary.contains("status 404"), "{summary}");
+    assert!(summary.contains("set it in [workload.write]."), "{summary}");
     assert_eq!(check(&verdict, "consistency")["verdict"], "unknown");
 }
 
@@ -212,7 +211,7 @@ fn an_interrupted_workload_is_judged_by_what_was_heard() {
         .spawn()
         .expect("a process");
     let history = place.path().join("run/history.jsonl");
-    while std::fs::metadata(&history).map_or(0, |file| file.len()) < 1000 {
+    while std::fs::metadata(&history).map_or(0, |file| file.len()) < 10_000 {
         std::thread::yield_now();
     }
     crate::scene::interrupt(&process);

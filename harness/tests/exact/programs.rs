@@ -35,25 +35,25 @@ pub(crate) const PROGRAMS: &[Program] = &[
         "C",
         "c/threads.c",
         "threads",
-        "conditions with timeouts, `timerfd`, `eventfd`, signals",
+        "condition variables with timeouts, `timerfd`, `eventfd`, signals",
     ),
     program(
         "Rust",
         "rust/threads.rs",
         "threads",
-        "channels with timeouts, a thread for each job",
+        "channels with timeouts, one thread per job",
     ),
     program(
         "Rust",
         "rust/tokio_pool.rs",
         "async, threads",
-        "Tokio with four threads, intervals, its pool for what blocks",
+        "Tokio with four threads, intervals, the blocking thread pool",
     ),
     program(
         "Rust",
         "rust/tokio_loop.rs",
         "async",
-        "Tokio on one thread, `select!`, timers thrown away",
+        "Tokio on one thread, `select!`, canceled timers",
     ),
     program(
         "Python",
@@ -65,37 +65,32 @@ pub(crate) const PROGRAMS: &[Program] = &[
         "Python",
         "python/threads.py",
         "threads",
-        "queues with timeouts, a `threading.Timer` for each gossip",
+        "queues with timeouts, a `threading.Timer` per gossip message",
     ),
     program(
         "Python",
         "python/async.py",
         "async",
-        "asyncio, its pool of threads, timeouts",
+        "asyncio, its thread pool, timeouts",
     ),
     program(
         "Python",
         "python/processes.py",
         "timers",
-        "`setitimer` and its signal, a shell with children",
+        "`setitimer` and its signal, a shell with child processes",
     ),
     program(
         "Go",
         "go/goroutines",
         "threads",
-        "a goroutine for each message, four threads, a ticker, garbage collection",
+        "one goroutine per message, four threads, a ticker, garbage collection",
     ),
-    program(
-        "Go",
-        "go/loop",
-        "loop",
-        "`select` between channels and timers",
-    ),
+    program("Go", "go/loop", "loop", "`select` on channels and timers"),
     program(
         "Node.js",
         "javascript/lines.mjs",
         "events",
-        "readline, an interval, jobs for the pool of threads",
+        "readline, an interval, thread pool jobs",
     ),
     program(
         "Node.js",
@@ -107,7 +102,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
         "Ruby",
         "ruby/threads.rb",
         "threads",
-        "conditions with timeouts, `sleep`",
+        "condition variables with timeouts, `sleep`",
     ),
     program(
         "Ruby",
@@ -119,7 +114,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
         "Java",
         "java/Scheduled.java",
         "timers",
-        "a scheduled pool of threads",
+        "a scheduled thread pool",
     ),
     program(
         "Java",
@@ -224,7 +219,7 @@ impl Program {
         let home = said
             .lines()
             .find_map(|line| line.trim().strip_prefix("java.home = "));
-        let java = Path::new(home.ok_or("java does not say where it is")?).join("bin/java");
+        let java = Path::new(home.ok_or("cannot determine the path of java")?).join("bin/java");
         let class_path = copy.to_string_lossy().into_owned();
         Ok((
             java,
@@ -243,7 +238,7 @@ impl Program {
         let path = asked
             .ok()
             .and_then(|out| String::from_utf8(out.stdout).ok());
-        let path = path.ok_or_else(|| format!("{name} does not say where it is"))?;
+        let path = path.ok_or_else(|| format!("cannot determine the path of {name}"))?;
         let script = copy.join(self.file.rsplit('/').next().unwrap_or(self.file));
         let script = script.to_string_lossy().into_owned();
         Ok((path.trim().into(), vec![script]))

@@ -115,7 +115,10 @@ fn kills_lose_nothing_and_a_crowd_changes_nothing() {
 fn a_budget_in_time_leaves_runs_out_and_changes_none() {
     let Some(desk) = Desk::new() else { return };
     desk.write("timed.toml", &counters("minutes = 0.01"));
-    desk.assert_prints("splitbrain campaign timed.toml --out timed", "not done:");
+    desk.assert_prints(
+        "splitbrain campaign timed.toml --out timed",
+        "missing runs:",
+    );
     let timed = desk.json("report timed");
     let most = [0, 1]
         .map(|cell| timed["cells"][cell]["runs"].as_u64().expect("runs"))
@@ -126,7 +129,7 @@ fn a_budget_in_time_leaves_runs_out_and_changes_none() {
     assert!(records(&desk, "all").is_superset(&records(&desk, "timed")));
     desk.assert_prints(
         "splitbrain merge all timed; echo $?",
-        "has another plan ... 65",
+        "has a different plan ... 65",
     );
 }
 
@@ -138,13 +141,19 @@ fn controls_do_not_count_but_can_make_it_void() {
     for (head, expected) in [
         (
             "must_fail = 'wrong'",
-            "valid: 0 of 2 runs failed. ... exit 0",
+            "PASS: 0 of 2 runs failed. ... exit 0",
         ),
-        ("must_fail = 'right'", "void: ... exit 3"),
-        ("must_pass = 'wrong'", "void: ... exit 3"),
+        (
+            "must_fail = 'right'",
+            "UNKNOWN: Self-check failed: ... exit 3",
+        ),
+        (
+            "must_pass = 'wrong'",
+            "UNKNOWN: Self-check failed: ... exit 3",
+        ),
         (
             "max_failure_rate = 1",
-            "valid: 2 of 4 runs failed. ... exit 0",
+            "PASS: 2 of 4 runs failed. ... exit 0",
         ),
     ] {
         desk.write("c.toml", &counters(&format!("seeds = 2\n{head}")));
@@ -171,7 +180,7 @@ fn a_solid_failure_is_shrunk_and_a_flaky_one_is_named() {
     );
     desk.assert_prints(
         "splitbrain replay c/runs/*-shrunk",
-        "The replay is the same",
+        "The replay is identical",
     );
 }
 
@@ -184,7 +193,7 @@ fn the_commands_for_gitlab_shard_and_merge() {
     let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
         job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }
         job campaign 1; job campaign 2; job merge; cat junit.xml";
-    desk.assert_prints(script, "invalid: 2 of 4 runs failed. ... failures=\"1\"");
+    desk.assert_prints(script, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
 }
 
 #[test]
@@ -203,5 +212,5 @@ fn a_shard_from_elsewhere_reaches_nothing_outside_itself() {
         mkdir -p n/runs; splitbrain merge c --out n; test -f mine/secret"#;
     desk.assert_prints(renamed, "");
     let piped = "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain merge c";
-    desk.assert_prints(piped, "no ordinary file");
+    desk.assert_prints(piped, "not a regular file");
 }

@@ -67,7 +67,7 @@ fn a_grader_that_is_killed_has_written_the_points_so_far() {
         splitbrain grade s.toml --time real --events events --gradescope r.json \
             --bin splitbrain -- node echo &
         timeout 100 head -1 events; kill -9 $!; cat r.json";
-    desk.assert_prints(script, "\"score\": 3, ... was not run");
+    desk.assert_prints(script, "\"score\": 3, ... not run");
 }
 
 #[test]

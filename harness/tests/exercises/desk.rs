@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use regex::Regex;
 use serde_json::Value;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
@@ -100,57 +101,92 @@ impl Desk {
             .unwrap_or_else(|_| panic!("{args}: {}", String::from_utf8_lossy(&output.stderr)))
     }
 
-    /// Does what a page says. A block with a comment `# NAME.ENDING` is that file. In a `console`
-    /// block each command must print the lines below it, in which `...` stands for anything.
+    /// Executes a page of the documentation. A code block with a comment `# NAME.EXT` is written to
+    /// that file. Each command in a `console` block must print the lines below it. With
+    /// `UPDATE_DOCS`, output that differs is written back to the page instead.
     pub(crate) fn follow(&self, page: &str) {
-        let page = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../docs")
-            .join(page);
-        let page = std::fs::read_to_string(page).expect("the page");
-        let mut commands = 0;
-        for block in page.split("\n```").skip(1).step_by(2) {
+        let path = format!("{}/../docs/{page}", env!("CARGO_MANIFEST_DIR"));
+        let page = std::fs::read_to_string(&path).expect("the page");
+        assert!(page.contains("```console\n$ "), "the page has commands");
+        let mut parts: Vec<String> = page.split("\n```").map(str::to_owned).collect();
+        for block in parts.iter_mut().skip(1).step_by(2) {
             let (language, text) = block.split_once('\n').expect("a block");
-            let mut comments = text
-                .lines()
-                .take(2)
-                .filter_map(|line| line.strip_prefix("# "));
+            let mut comments = text.lines().take(2).filter_map(|l| l.strip_prefix("# "));
             if let Some(name) = comments.find(|name| name.contains('.') && !name.contains(' ')) {
                 self.write(name, &format!("{text}\n"));
             }
-            for step in block
-                .split("\n$ ")
-                .skip(1)
-                .filter(|_| language == "console")
-            {
-                let (command, expected) = step.split_once('\n').unwrap_or((step, ""));
-                self.assert_prints(command, expected);
-                commands += 1;
+            if language == "console" {
+                let steps = block.split("\n$ ").skip(1);
+                let steps: Vec<String> = steps.map(|step| self.follow_step(step)).collect();
+                *block = format!("console\n$ {}", steps.join("\n$ "));
             }
         }
-        assert!(commands > 0, "the page has commands");
+        if parts.join("\n```") != page {
+            std::fs::write(path, parts.join("\n```")).expect("written");
+        }
     }
 
-    /// A command prints these lines in this order; one that is to print nothing must succeed.
+    /// Runs a command, and returns it with its current output.
+    fn follow_step(&self, step: &str) -> String {
+        let mut line_ends = step.match_indices('\n').map(|(at, _)| at);
+        let end = line_ends.find(|at| !step[..*at].ends_with('\\'));
+        let (command, expected) = step.split_at(end.unwrap_or(step.len()));
+        let printed = self.printed(command, expected);
+        match missing_part(&stable(&printed), &stable(expected)) {
+            None => step.to_owned(),
+            Some(_) if std::env::var_os("UPDATE_DOCS").is_some() => {
+                format!("{command}\n{}", printed.trim_end())
+            }
+            Some(part) => panic!("{command} does not print `{part}` (run `make docs`):\n{printed}"),
+        }
+    }
+
+    /// Asserts that a command prints these lines in this order.
     pub(crate) fn assert_prints(&self, command: &str, expected: &str) {
+        let printed = self.printed(command, expected);
+        if let Some(part) = missing_part(&printed, expected) {
+            panic!("{command} does not print `{part}`:\n{printed}");
+        }
+    }
+
+    /// Returns a command's stdout and stderr. It must succeed if no output is expected.
+    fn printed(&self, command: &str, expected: &str) -> String {
         let output = self.shell(&format!("({command}\n) 2>&1"));
-        let printed = String::from_utf8_lossy(&output.stdout);
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(
             output.status.success() || !expected.is_empty(),
             "{command}:\n{printed}"
         );
-        let words = |text: &str| {
-            text.split_whitespace()
-                .map(|word| format!(" {word}"))
-                .collect::<String>()
-        };
-        let mut rest = &*words(&printed);
-        for part in expected
-            .lines()
-            .flat_map(|line| line.split("..."))
-            .map(words)
-        {
-            let after = rest.split_once(&part).map(|(_, after)| after);
-            rest = after.unwrap_or_else(|| panic!("{command} does not print `{part}`:\n{printed}"));
+        printed
+    }
+}
+
+/// Masks timestamps, durations, hashes and table rules, which depend on the machine.
+fn stable(text: &str) -> String {
+    let varying = Regex::new(r"\d{8}T\d{6}(-(0x\w+|\d+))+|\b\d+(\.\d+)?\s+m?s\b|blake3:\w+|─+");
+    varying
+        .expect("a regex")
+        .replace_all(text, "#")
+        .into_owned()
+}
+
+/// Returns the first expected part that was not printed. Ignores white space, and lets `...` match
+/// any text.
+fn missing_part(printed: &str, expected: &str) -> Option<String> {
+    let words = |text: &str| -> String {
+        let words = text.split_whitespace();
+        words.map(|word| format!(" {word}")).collect()
+    };
+    let mut rest = &*words(printed);
+    // The length of a truncated cell depends on the width of the durations beside it.
+    let lines = expected.lines().map(|line| line.trim_end_matches('…'));
+    for (index, part) in lines.flat_map(|line| line.split("...").map(words).enumerate()) {
+        // A wildcard can end in the middle of a word.
+        let text = if index == 0 { &part } else { part.trim_start() };
+        match rest.split_once(text) {
+            Some((_, after)) => rest = after,
+            None => return Some(part),
         }
     }
+    None
 }

@@ -5,6 +5,7 @@
 mod campaigns;
 mod catalogue;
 mod class;
+mod command_line;
 mod desk;
 mod maelstrom;
 mod pages;
@@ -86,6 +87,19 @@ fn the_pages_for_teachers_are_true() {
         "tutorials/exercise.md",
         "reference/suites.md",
         "reference/workload-files.md",
+    ] {
+        desk.follow(page);
+    }
+}
+
+#[test]
+fn the_readme_and_the_guides_are_true() {
+    let Some(desk) = Desk::new() else { return };
+    desk.assert_prints("cp -r $ROOT/examples .", "");
+    for page in [
+        "../README.md",
+        "how-to/check-a-history.md",
+        "how-to/replay-and-shrink.md",
     ] {
         desk.follow(page);
     }

@@ -11,7 +11,10 @@ const SHORT: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1";
 /// A desk on a machine with a full sandbox.
 fn confined() -> Option<Desk> {
     let desk = Desk::with(&["cc"])?;
-    if !desk.text("splitbrain doctor").contains("full (open") {
+    if !desk
+        .text("splitbrain doctor")
+        .contains("full (not isolated")
+    {
         skip::note("this machine has no full sandbox");
         return None;
     }
@@ -56,7 +59,7 @@ fn the_page_about_the_sandbox_is_true() {
     desk.follow("concepts/sandbox.md");
     desk.assert_prints(
         "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo; echo $?",
-        "no full sandbox; open: file-metadata ... 78",
+        "a full sandbox is not available on this machine (not isolated: file-metadata ... 78",
     );
 }
 

@@ -6,8 +6,10 @@ use super::markdown::{NOTICE, block, paragraph};
 
 pub(crate) fn page() -> String {
     let intro = paragraph(
-        "What checks can find, by the names that stand in verdicts. `splitbrain explain NAME` \
-         shows the same. Problems on the wire are in [protocol.md](protocol.md).",
+        "This page lists the anomalies that checks can report, under the names used in verdicts. \
+         Run `splitbrain explain NAME` to see an entry in your terminal. For protocol errors, \
+         crashes and startup failures, see the [wire \
+         protocol](protocol.md#protocol-errors-and-warnings).",
     );
     let mut sections = vec![format!("# Anomalies\n\n{NOTICE}\n{intro}")];
     sections.extend(anomaly::all().map(|anomaly| {

@@ -17,7 +17,7 @@ pub(crate) fn requirements() -> String {
                 bug.unwrap_or_default(),
             ]
         });
-        let rows = table(&["requirement", "item", "broken program"], rows);
+        let rows = table(&["Requirement", "Item", "Bug that violates it"], rows);
         format!("### {}\n\n{rows}", suite.name)
     });
     sections.collect::<Vec<_>>().join("\n")

@@ -107,7 +107,6 @@ fn generated_documents_are_up_to_date() {
 
 #[test]
 fn no_page_is_left_of_a_workload_that_is_gone() {
-    let pages: Vec<String> = pages().into_iter().map(|(path, _)| path).collect();
     for entry in fs::read_dir(docs().join("reference/workloads")).expect("a directory") {
         let name = entry
             .expect("an entry")
@@ -115,7 +114,7 @@ fn no_page_is_left_of_a_workload_that_is_gone() {
             .into_string()
             .expect("a name");
         assert!(
-            pages.contains(&format!("reference/workloads/{name}")),
+            workloads::workload_names().any(|workload| name == format!("{workload}.md")),
             "docs/reference/workloads/{name} is stale"
         );
     }

@@ -1,5 +1,6 @@
 //! The page about the wire protocol, and tables for pages written by hand.
 
+use checker::run::display_text;
 use protocol::ERRORS;
 use results::Exit;
 use workloads::problem::{Judge, Problem, ProblemDef};
@@ -8,39 +9,40 @@ use super::markdown::{NOTICE, block, code, paragraph, table};
 
 pub(crate) fn page() -> String {
     let sections = [
-        format!("# The wire protocol\n\n{NOTICE}\n{}", envelope()),
-        format!("## Bodies\n\n{}", bodies()),
-        format!("## Errors\n\n{}", errors()),
-        format!("## What can go wrong on the wire\n\n{}", problems()),
+        format!("# Wire protocol\n\n{NOTICE}\n{}", envelope()),
+        format!("## Message bodies\n\n{}", bodies()),
+        format!("## Error codes\n\n{}", errors()),
+        format!("## Protocol errors and warnings\n\n{}", problems()),
     ];
     sections.join("\n")
 }
 
 fn envelope() -> String {
     let intro = paragraph(
-        "A node reads messages from stdin and writes messages to stdout, one JSON object a line, \
-         in UTF-8. It is the protocol of Maelstrom, so nodes and client libraries written for \
-         that work here. Logs belong on stderr.",
+        "A node reads messages from stdin and writes messages to stdout, as one UTF-8 JSON object \
+         per line. This is Maelstrom's protocol, so nodes and libraries written for Maelstrom \
+         also work with Splitbrain. Write logs to stderr.",
     );
     let example = block(
         "json",
         "{\"id\":7,\"src\":\"c1\",\"dest\":\"n0\",\"body\":{\"type\":\"echo\",\"msg_id\":1,\"echo\":\"hi\"}}",
     );
     let fields = table(
-        &["field", "what it is"],
+        &["Field", "Description"],
         [
             [
                 "`src`",
-                "Who sends it: a node (`n0`, `n1`, ...) or a client (`c0`, `c1`, ...).",
+                "The sender: a node (`n0`, `n1`, ...) or a client (`c0`, `c1`, ...).",
             ],
-            ["`dest`", "Who shall get it."],
+            ["`dest`", "The recipient."],
             [
                 "`body`",
-                "An object. Between nodes it may hold anything and passes unchanged.",
+                "A JSON object. Bodies sent between nodes can contain any fields and are \
+                 delivered unchanged.",
             ],
             [
                 "`id`",
-                "The harness's number of the message, for people. Nodes need not write it.",
+                "A message ID that Splitbrain assigns for debugging. Nodes do not need to set it.",
             ],
         ]
         .map(|row| row.map(str::to_owned).to_vec()),
@@ -50,23 +52,25 @@ fn envelope() -> String {
 
 fn bodies() -> String {
     let fields = table(
-        &["field", "what it is"],
+        &["Field", "Description"],
         [
             [
                 "`type`",
-                "What the message is. The answer to `x` is of type `x_ok`, or `error`.",
+                "The message type. The response to a request of type `x` has type `x_ok` or \
+                 `error`.",
             ],
-            ["`msg_id`", "The sender's number of a request."],
+            ["`msg_id`", "The ID of a request, chosen by the sender."],
             [
                 "`in_reply_to`",
-                "In an answer: the `msg_id` of the request.",
+                "In a response, the `msg_id` of the request.",
             ],
         ]
         .map(|row| row.map(str::to_owned).to_vec()),
     );
     let init = paragraph(
-        "The first message that a node gets, also after every restart, is `init`. Nothing else is \
-         delivered from clients or other nodes before every node has answered it.",
+        "After a node starts or restarts, the first message it receives is `init`. Splitbrain \
+         delivers no messages from clients or other nodes until every node has responded to \
+         `init`.",
     );
     let example = block(
         "json",
@@ -78,12 +82,13 @@ fn bodies() -> String {
 
 fn errors() -> String {
     let intro = paragraph(
-        "A node that cannot do what it was asked answers with an error. A definite one says that \
-         nothing happened; after any other the operation may have happened, or may happen later.",
+        "A node that cannot complete a request responds with an error. A definite error means \
+         that the operation had no effect. After any other error, the outcome is indeterminate: \
+         the operation may have taken effect, or may take effect later.",
     );
     let example = block(
         "json",
-        "{\"type\":\"error\",\"in_reply_to\":5,\"code\":20,\"text\":\"there is no key x\"}",
+        "{\"type\":\"error\",\"in_reply_to\":5,\"code\":20,\"text\":\"key x does not exist\"}",
     );
     let rows = ERRORS.iter().map(|error| {
         let definite = if error.definite { "yes" } else { "no" };
@@ -94,28 +99,26 @@ fn errors() -> String {
             error.doc.to_owned(),
         ]
     });
-    let rows = table(&["code", "name", "definite", "when"], rows);
+    let rows = table(&["Code", "Name", "Definite", "Meaning"], rows);
     format!("{intro}\n{example}\n{rows}")
 }
 
 fn problems() -> String {
     let intro = paragraph(
-        "Nothing of this ends a run or mutes a node. Each is recorded with the line quoted, and \
-         judged by the check named here; a note makes nobody's verdict worse.",
+        "Splitbrain records each of these problems and quotes the offending line, if there is \
+         one. Unless noted otherwise, the run continues after a problem. Each problem fails the \
+         check listed next to it in the table. Warnings do not affect the verdict.",
     );
     let rows = all_problems().map(|problem| {
         let judge = match problem.judge {
             Judge::Protocol => "protocol",
             Judge::Crash => "crash",
             Judge::Progress => "progress",
-            Judge::Note => "(note)",
+            Judge::Note => "none (warning)",
         };
         vec![code(problem.name), judge.to_owned(), problem.doc.to_owned()]
     });
-    format!(
-        "{intro}\n{}",
-        table(&["problem", "check", "what it means"], rows)
-    )
+    format!("{intro}\n{}", table(&["Problem", "Check", "Meaning"], rows))
 }
 
 fn all_problems() -> impl Iterator<Item = &'static ProblemDef> {
@@ -129,13 +132,13 @@ pub(crate) fn mistakes() -> String {
         vec![
             code(problem.name),
             problem.doc.to_owned(),
-            problem.hint.to_owned(),
+            display_text(problem.hint).into_owned(),
         ]
     });
-    table(&["problem", "what was seen", "what to do"], rows)
+    table(&["Problem", "Symptom", "Fix"], rows)
 }
 
 pub(crate) fn exit_codes() -> String {
     let row = |exit: &Exit| vec![exit.code().to_string(), exit.meaning().to_owned()];
-    table(&["code", "meaning"], Exit::ALL.iter().map(row))
+    table(&["Code", "Meaning"], Exit::ALL.iter().map(row))
 }

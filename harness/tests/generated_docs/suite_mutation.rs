@@ -33,16 +33,21 @@ fn results() -> Vec<(&'static str, Vec<Row>)> {
 
 pub(crate) fn page() -> String {
     let intro = paragraph(
-        "[`check-suite`](suites.md#mutation-testing) derives these variants from each suite's \
-         correct program. `make suite-mutation` grades them with seed 1 and updates this page. Add \
-         `SUITES=\"counter raft\"` to grade only some suites. \"n/a\" marks a variant that cannot \
-         differ from the correct program, and an empty cell one that was not graded.",
+        "This page shows how well the built-in suites distinguish correct programs from broken \
+         ones. [`check-suite`](suites.md#mutation-testing) derives the variants below from each \
+         suite's correct program. `make suite-mutation` grades the variants with seed 1 and \
+         updates this page. Add `SUITES=\"counter raft\"` to grade only some suites. In the \
+         tables, \"n/a\" means that the variant cannot differ from the correct program, and an \
+         empty cell means that the variant was not graded.",
     );
     let results = results();
-    let broken = paragraph("Each must lose points. A cell names the first item that it fails.");
-    let correct = paragraph("Each must keep every point.");
+    let broken = paragraph(
+        "A broken variant must lose points. Each cell shows the first item \
+                            that the variant fails.",
+    );
+    let correct = paragraph("A correct variant must earn full points.");
     format!(
-        "# Mutation table of the built-in suites\n\n{NOTICE}\n{intro}\n\
+        "# Mutation testing results for suites\n\n{NOTICE}\n{intro}\n\
          ## Broken variants\n\n{broken}\n{}\n## Correct variants\n\n{correct}\n{}\n\
          ## Exceptions\n\n{}\n## Delays\n\n{}",
         matrix(&results, false),
@@ -59,7 +64,7 @@ fn matrix(results: &[(&str, Vec<Row>)], is_correct: bool) -> String {
             .filter(move |one| one.is_correct() == is_correct)
     };
     let legend = variants().map(|one| vec![code(one.as_str()), one.doc().to_owned()]);
-    let head: Vec<&str> = ["suite"]
+    let head: Vec<&str> = ["Suite"]
         .into_iter()
         .chain(variants().map(|one| one.as_str()))
         .collect();
@@ -70,7 +75,7 @@ fn matrix(results: &[(&str, Vec<Row>)], is_correct: bool) -> String {
     });
     format!(
         "{}\n{}",
-        table(&["variant", "behavior"], legend),
+        table(&["Variant", "Behavior"], legend),
         table(&head, rows)
     )
 }
@@ -91,11 +96,11 @@ fn exceptions(results: &[(&str, Vec<Row>)]) -> String {
         let cells = |row: &Row| vec![code(suite), code(&row.name), row.reason.clone()];
         rows.iter().filter(is_exception).map(cells)
     });
-    table(&["suite", "variant", "reason"], rows)
+    table(&["Suite", "Variant", "Reason"], rows)
 }
 
 fn delays() -> String {
-    let intro = paragraph("These workloads replace a [default delay](suites.md#exceptions).");
+    let intro = paragraph("These workloads override a [default delay](suites.md#exceptions).");
     let rows = built_in_workloads().flat_map(|workload| {
         workload.variants.iter().filter_map(|(name, table)| {
             let delay = format!("{} ms", table.delay_ms?);
@@ -104,7 +109,7 @@ fn delays() -> String {
     });
     format!(
         "{intro}\n{}",
-        table(&["workload", "variant", "delay"], rows)
+        table(&["Workload", "Variant", "Delay"], rows)
     )
 }
 

@@ -13,23 +13,25 @@ pub(crate) fn index() -> String {
         let link = format!("[{0}](workloads/{0}.md)", workload.name);
         vec![link, workload.title.to_owned()]
     });
-    let workloads = table(&["workload", "what it tests"], rows);
+    let workloads = table(&["Workload", "Description"], rows);
     let every = paragraph(
-        "Every run is also judged by the checks `protocol`, `crash` and `progress`, which are \
-         described in [protocol.md](protocol.md), and by [`availability`](../concepts/availability.md). \
-         The check `limits` joins them when an option sets a limit.",
+        "In addition to the workload's own checks, every run has the `protocol`, `crash` and \
+         `progress` checks (see the [wire protocol](protocol.md#protocol-errors-and-warnings)) \
+         and the [`availability`](../concepts/availability.md) check. The `limits` check runs if \
+         you set a limit on messages or latency.",
     );
     let faults = Fault::ALL
         .iter()
         .map(|f| vec![code(f.word()), f.doc().to_owned()]);
-    let faults = table(&["fault", "what it does"], faults);
+    let faults = table(&["Fault", "Effect"], faults);
     let act = paragraph(
-        "Faults act between nodes. What clients send and receive is neither lost, nor delayed, \
-         nor repeated. All faults end before the final reads.",
+        "Network faults affect only messages between nodes. Messages to and from clients are \
+         never dropped, delayed or duplicated. All faults are healed before the final reads. See \
+         [Faults](../concepts/faults.md) for details.",
     );
     format!(
         "# Workloads\n\n{NOTICE}\n{workloads}\n{every}\n## Faults\n\n{}\n{faults}\n{act}",
-        "For `--nemesis`, as a list with commas:\n"
+        "Pass a comma-separated list of these faults to `--nemesis`:\n"
     )
 }
 
@@ -54,7 +56,7 @@ pub(crate) fn page(info: &Workload) -> String {
     });
     sections.push(format!(
         "## Checks\n\n{}",
-        table(&["check", "what it demands"], checks)
+        table(&["Check", "Description"], checks)
     ));
     sections.extend(suites_of(info.name).map(|(name, suite)| graded(name, &suite)));
     sections.push(format!("## Try it\n\n{}", try_it(info)));
@@ -72,12 +74,13 @@ fn requirements(info: &Workload) -> Option<String> {
         vec![text, code(requirement.check), bug.unwrap_or_default()]
     };
     let intro = paragraph(
-        "The requirements hold under every fault that a run injects. Each has a check, and a \
-         broken program that you can start with `splitbrain node`. As in every workload, nodes \
-         must also [complete nearly all requests](../../concepts/availability.md) while no fault is active.",
+        "These requirements apply under every fault that a run injects. For each requirement, the \
+         table lists the check that enforces it and a buggy node that violates it. You can run \
+         the buggy nodes with `splitbrain node`. As in every workload, nodes must also [complete \
+         nearly all requests](../../concepts/availability.md) while no fault is active.",
     );
     let rows = info.requirements.iter().map(row);
-    let rows = table(&["requirement", "check", "broken program"], rows);
+    let rows = table(&["Requirement", "Check", "Bug that violates it"], rows);
     (!info.requirements.is_empty()).then(|| format!("## Requirements\n\n{intro}\n{rows}"))
 }
 
@@ -97,10 +100,11 @@ fn requests(info: &Workload) -> String {
         format!("{}\n{example}", paragraph(&rpc.doc))
     };
     let requests: Vec<String> = info.rpcs().iter().map(request).collect();
-    let required: Vec<String> = info.required().iter().map(|one| code(one.kind)).collect();
+    let mut required: Vec<String> = info.required().iter().map(|one| code(one.kind)).collect();
+    required.dedup();
     let least = paragraph(&format!(
-        "A run counts only if at least one operation of each of these kinds was answered: {}.",
-        required.join(", ")
+        "To pass, a run needs at least one acknowledged {}.",
+        required.join(" and one acknowledged ")
     ));
     requests.join("\n") + "\n" + &least
 }
@@ -123,7 +127,7 @@ fn graded(name: &str, suite: &Suite) -> String {
         vec![code(&item.id), item.points.to_string(), item.title.clone()]
     };
     let items = table(
-        &["item", "points", "what it demands"],
+        &["Item", "Points", "Description"],
         suite.items.iter().map(row),
     );
     let notes = suite
@@ -131,7 +135,7 @@ fn graded(name: &str, suite: &Suite) -> String {
         .as_deref()
         .map(|notes| format!("\n{}", paragraph(notes)));
     let notes = notes.unwrap_or_default();
-    format!("## Graded by the suite `{name}`\n\n{items}{notes}")
+    format!("## Grading suite `{name}`\n\n{items}{notes}")
 }
 
 fn try_it(info: &Workload) -> String {
@@ -148,8 +152,8 @@ fn try_it(info: &Workload) -> String {
         )
     }));
     let says = paragraph(
-        "A starter to fill in, a run of your node, a run of the reference node, and a run of one \
-         that is broken on purpose:",
+        "Create a starter node and test it, then compare the result with the reference node and a \
+         deliberately buggy one:",
     );
     format!("{says}\n{}", block("sh", &lines.join("\n")))
 }

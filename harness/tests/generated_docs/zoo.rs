@@ -9,23 +9,24 @@ use super::trial::{SEEDS, bugs_of, catches};
 
 pub(crate) fn page() -> String {
     let intro = paragraph(
-        "Nodes that are broken on purpose, so that the checks themselves can be tested: every one \
-         must be caught, and every correct node must pass. Each bug is one line of a reference \
-         node. \"Nodes\" is how many a run needs at least to show the bug, \"faults\" what must \
-         happen to them; \"anomaly\" is what it may be caught by; \"caught\" is how many of the \
-         zoo's simulated runs of ten seconds, each with another seed, did catch it.",
+        "The zoo is a collection of deliberately buggy nodes for testing Splitbrain's checks. \
+         Every bug must be detected, and every correct node must pass. Each bug is a one-line \
+         change to a reference node. The \"Nodes\" and \"Faults\" columns show the minimum setup \
+         needed to trigger each bug. \"Anomalies\" lists the anomalies that the bug may cause. \
+         \"Detected\" shows how many simulated 10-second runs found the bug. Each run uses a \
+         different seed.",
     );
     let example = block("sh", "splitbrain node g-counter --bug local-only");
-    let mut sections = vec![format!("# The zoo\n\n{NOTICE}\n{intro}\n{example}")];
+    let mut sections = vec![format!("# Bug zoo\n\n{NOTICE}\n{intro}\n{example}")];
     for node in NODES {
         let rows = bugs_of(node.name).iter().map(row);
         let head = [
-            "bug",
-            "what is wrong",
-            "nodes",
-            "faults",
-            "anomaly",
-            "caught",
+            "Bug",
+            "Description",
+            "Nodes",
+            "Faults",
+            "Anomalies",
+            "Detected",
         ];
         sections.push(format!("## {}\n\n{}", node.name, table(&head, rows)));
     }
@@ -36,9 +37,10 @@ pub(crate) fn page() -> String {
 /// The replicas that speak HTTP.
 fn replicas() -> String {
     let intro = paragraph(
-        "Replicas of a key-value store that speak HTTP; three of them, with W=2 and R=2. Each bug \
-         shows in the situations that are named, in random runs of a simulated network, and as \
-         processes in these items of `splitbrain grade quorum-kv-http`.",
+        "These bugs are in an HTTP key-value store with three replicas, a write quorum of 2 and a \
+         read quorum of 2. \"Situations\" lists the randomized network simulations that detect \
+         each bug. \"Items\" lists the items in the `quorum-kv-http` suite that detect the bug \
+         when the replicas run as real processes.",
     );
     let row = |bug: &QuorumBug| {
         vec![
@@ -49,7 +51,7 @@ fn replicas() -> String {
             list(bug.anomalies),
         ]
     };
-    let head = ["bug", "what is wrong", "situations", "items", "anomaly"];
+    let head = ["Bug", "Description", "Situations", "Items", "Anomalies"];
     let rows = QUORUM_BUGS.iter().map(row);
     format!("## {QUORUM_KV}\n\n{intro}\n{}", table(&head, rows))
 }
@@ -77,7 +79,10 @@ fn row(bug: &Bug) -> Vec<String> {
 
 /// The programs in Python.
 fn exercises() -> String {
-    let intro = paragraph("These are caught by a run with the options of their exercise.");
+    let intro = paragraph(
+        "Each of these bugs is detected by a run with its exercise's default \
+                           options.",
+    );
     let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
     let row = |bug: &Bug| {
         Some(vec![
@@ -88,7 +93,7 @@ fn exercises() -> String {
         ])
     };
     let rows = table(
-        &["exercise", "bug", "what is wrong", "check"],
+        &["Exercise", "Bug", "Description", "Check"],
         bugs.filter_map(row),
     );
     format!("## Exercises\n\n{intro}\n{rows}")

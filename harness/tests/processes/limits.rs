@@ -28,7 +28,11 @@ fn an_endless_loop_ends_the_run_and_names_the_message() {
     let outcome = run.done();
     if is_virtual(&outcome) {
         outcome.assert_invalid();
-        let parts = ["n0 is in an endless loop since message ", "a request waits"];
+        let parts = [
+            "Endless loop: n0 ",
+            " s (since message ",
+            "a pending request",
+        ];
         outcome.assert_says("progress", "endless-loop", &parts);
         assert_eq!(outcome.ok(), 10, "{outcome}");
     }

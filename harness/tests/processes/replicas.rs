@@ -31,13 +31,13 @@ fn what_is_not_in_the_environment_is_named() {
     let (code, said) = fails("node quorum-kv", &half);
     assert_eq!(code, 78);
     assert!(
-        said.contains("PEER_PEER1_HOST is set and PEER_PEER1_PORT is not"),
+        said.contains("PEER_PEER1_HOST is set but PEER_PEER1_PORT is not"),
         "{said}"
     );
     let (code, said) = fails("node quorum-client", &[]);
     assert_eq!(code, 1);
     assert!(
-        said.contains("expected PEER_PEER0_HOST and PEER_PEER0_PORT"),
+        said.contains("set PEER_PEER0_HOST and PEER_PEER0_PORT"),
         "{said}"
     );
 }
@@ -49,5 +49,8 @@ fn what_cannot_be_broken_is_named() {
     assert!(said.contains("did you mean read-one"), "{said}");
     let (code, said) = fails("node quorum-client --bug read-one", &[]);
     assert_eq!(code, 2);
-    assert!(said.contains("quorum-client cannot be broken"), "{said}");
+    assert!(
+        said.contains("quorum-client has no bugs to inject"),
+        "{said}"
+    );
 }

@@ -119,14 +119,17 @@ fn doctor_names_the_flag_for_all_that_a_container_forbids() {
     let Some(container) = container(&program) else {
         return;
     };
-    let flag = "in Docker add --security-opt seccomp=unconfined";
-    let addresses = format!("do not repeat; {flag}");
-    let namespaces = format!("no namespaces: they need Linux 5.12; {flag} --security-opt");
-    assert_doctor_says(&[&container], &["not exact", &addresses, &namespaces]);
+    let flag = "In Docker, add --security-opt seccomp=unconfined";
+    let addresses = format!("not deterministic. {flag}");
+    let namespaces = format!("(Linux 5.12 or later is required). {flag} --security-opt");
+    assert_doctor_says(
+        &[&container],
+        &["may not be exact", &addresses, &namespaces],
+    );
 
     let strict = [&container, "--no-ptrace"];
-    let tracing = format!("use --time real; {flag}");
-    assert_doctor_says(&strict, &["real only", "not allowed", &tracing]);
+    let tracing = "use --time real, or allow ptrace. In Docker, add --security-opt seccomp=";
+    assert_doctor_says(&strict, &["real time only", "not permitted", tracing]);
     let run = Run::echo(&program).under(&strict, &program.path).done();
     assert_eq!(run.assert_valid().document["level"], "real");
 }
@@ -138,14 +141,23 @@ fn doctor_and_the_verdict_say_what_this_build_lacks() {
     let why = run.assert_valid().document["level_why"].to_string();
     assert_eq!(why.contains("this build for"), !vtime::EXISTS, "{why}");
     if !vtime::EXISTS {
-        assert_doctor_says(&[], &["real only", "a seed does not repeat", "container"]);
+        assert_doctor_says(
+            &[],
+            &["real time only", "are not deterministic", "container"],
+        );
         assert_eq!(
             Run::echo(&node).with("--time", "virtual").done().exit,
             Some(2)
         );
     }
     if !sandbox::EXISTS {
-        assert_doctor_says(&[], &["none (open: everything)", "no limits of memory"]);
+        assert_doctor_says(
+            &[],
+            &[
+                "none (not isolated: everything)",
+                "without memory, process or file limits",
+            ],
+        );
         assert_eq!(run.document["sandbox"], "none");
         assert_eq!(
             Run::echo(&node).with("--sandbox", "on").done().exit,
@@ -170,7 +182,7 @@ fn in_a_container_time_is_virtual_and_the_report_says_what_is_missing() {
     assert_eq!(one.document["time_mode"], "virtual");
     assert_eq!(one.document["level"], "virtual");
     let why = one.document["level_why"].to_string();
-    assert!(why.contains("addresses of memory differ"), "{why}");
+    assert!(why.contains("memory addresses vary"), "{why}");
     // The node shows no addresses, so it repeats all the same.
     assert_eq!(hash(&one), hash(&outcome(&program, &under, "7")));
 }

@@ -207,7 +207,7 @@ fn real_time_has_no_wrong_clocks() {
     let run = echo(&node).with("--nemesis", "skew");
     let outcome = run.with("--time", "real").done();
     assert_eq!(outcome.exit, Some(2), "{outcome}");
-    let reason = "`--nemesis skew` exists in virtual time only, and this run would have the \
-                  machine's clock: real time was asked for. Leave skew out";
+    let reason = "`--nemesis skew` requires virtual time, but this run would use real time: \
+                  requested with --time real. Remove skew";
     assert!(outcome.stderr.contains(reason), "{outcome}");
 }

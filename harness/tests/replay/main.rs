@@ -75,6 +75,25 @@ fn recorded(node: &str, more: &[&str]) -> Option<tempfile::TempDir> {
 }
 
 #[test]
+fn a_seed_is_printed_as_it_was_given_but_stored_in_hexadecimal() {
+    for seed in ["42", "0x2a"] {
+        let dir = tempfile::tempdir().expect("a directory");
+        write_node(dir.path(), "echo");
+        let args = "test -q -w echo --bin ./node.sh --time real --time-limit 0.2 --seed";
+        let args: Vec<_> = args.split(' ').chain([seed]).collect();
+        let output = splitbrain(dir.path(), &args);
+        let verdict = json(&dir.path().join("runs/latest/verdict.json"));
+        assert_eq!(verdict["seed"], "0x2a", "{}", stderr(&output));
+        let plan = json(&dir.path().join("runs/latest/plan.json"));
+        assert_eq!(plan["seed"], "0x2a");
+        for (field, prefix) in [("replay", "--seed "), ("run_dir", "-")] {
+            let text = verdict[field].as_str().expect("a string");
+            assert!(text.contains(&format!("{prefix}{seed}")), "{text}");
+        }
+    }
+}
+
+#[test]
 fn a_replay_is_the_same_and_leaves_nothing_behind() {
     let Some(dir) = recorded("broadcast", &["--nemesis", "partition,kill"]) else {
         return;
@@ -82,7 +101,7 @@ fn a_replay_is_the_same_and_leaves_nothing_behind() {
     for run in ["run", "run/verdict.json"] {
         let output = splitbrain(dir.path(), &["replay", run]);
         assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
-        assert!(stdout(&output).starts_with("The replay is the same: "));
+        assert!(stdout(&output).starts_with("The replay is identical: "));
     }
     let mut names: Vec<_> = fs::read_dir(dir.path())
         .expect("readable")
@@ -149,7 +168,7 @@ fn a_run_that_was_killed_is_compared_as_far_as_it_came() {
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
     let text = stdout(&output);
     assert!(
-        text.starts_with("The replay is the same as far as the recorded run came: "),
+        text.starts_with("The replay is identical up to the point where the recording ends: "),
         "{text}"
     );
 }
@@ -181,7 +200,7 @@ fn a_program_that_remembers_its_last_run_is_found_out() {
     );
     let summary = verdict["summary"].as_str().expect("a sentence");
     assert!(
-        summary.starts_with("A second run of the same plan was not the same: line "),
+        summary.starts_with("A second run of the same plan diverged: journal line "),
         "{summary}"
     );
     assert!(dir.path().join("run~/verdict.json").is_file());
@@ -217,7 +236,8 @@ fn a_lost_element_is_shrunk_to_one_operation_and_replays() {
     );
     let text = stdout(&output);
     assert!(
-        text.contains(" to 1 operation, no faults, 2 nodes, "),
+        text.replace('\n', " ")
+            .contains(" to (1 operation, no faults, 2 nodes, "),
         "{text}"
     );
     let tried = json(&dir.path().join("run-shrunk/shrink.json"));
@@ -242,7 +262,7 @@ fn what_cannot_be_shrunk_or_replayed_is_refused() {
     let output = splitbrain(dir.path(), &["shrink", "run"]);
     assert_eq!(output.status.code(), Some(65));
     assert!(
-        stderr(&output).contains("only a run that is invalid can be shrunk"),
+        stderr(&output).contains("only a failed run can be shrunk"),
         "{}",
         stderr(&output)
     );
@@ -260,19 +280,15 @@ fn what_cannot_be_shrunk_or_replayed_is_refused() {
     };
     let journal = fs::read(dir.path().join("run/journal.jsonl.zst")).expect("a journal");
     let half = &journal[..journal.len() / 2];
-    damage("journal.jsonl.zst", half, "was changed or cut off after");
+    damage("journal.jsonl.zst", half, "was modified or truncated after");
     damage(
         "journal.jsonl.zst",
         b"no journal",
-        "was changed or cut off after",
+        "was modified or truncated after",
     );
     let mut plan = json(&dir.path().join("run/plan.json"));
     plan["options"]["node_count"] = Value::from(1_000_000_000);
     let told = "--node-count must be from 1 to 1000, not 1000000000";
     damage("plan.json", plan.to_string().as_bytes(), told);
-    damage(
-        "plan.json",
-        b"{}",
-        "is not a plan that this version understands",
-    );
+    damage("plan.json", b"{}", "cannot parse the plan");
 }

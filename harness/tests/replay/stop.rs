@@ -26,7 +26,7 @@ fn is_stopped(verdict: &Value, limit: &str) {
     let summary = verdict["summary"].as_str().expect("a sentence");
     let told = summary.split_once(" (stopped at the first violation, after ");
     let (_, rest) = told.unwrap_or_else(|| panic!("{summary}"));
-    let after = rest.strip_suffix(&format!(" s of {limit})"));
+    let after = rest.strip_suffix(&format!(" of {limit} s)"));
     let after: f64 = after.and_then(|after| after.parse().ok()).expect("seconds");
     assert!(after < 30.0, "{summary}");
     assert_eq!(verdict["verdict"], "invalid");

@@ -53,11 +53,11 @@ pub(crate) fn explain_each(cases: &[Case]) {
 /// itself quotes what is wrong.
 fn before_the_evidence(report: &str) -> usize {
     let is_messages =
-        |line: &str| line.trim_start().starts_with("line ") && line.contains("message");
+        |line: &str| line.trim_start().starts_with("op ") && line.contains("from → to");
     // The table of messages has a head and a rule.
     let begins = |(n, line): (usize, &str)| match line {
         line if is_messages(line) => Some(n + 2),
-        line if line.contains("last lines of stderr") => Some(n + 1),
+        line if line.contains("Last lines of stderr") => Some(n + 1),
         line => line.starts_with("check ").then_some(n),
     };
     let first = report.lines().enumerate().find_map(begins);

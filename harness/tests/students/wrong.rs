@@ -25,19 +25,19 @@ fn mistakes_in_last_writer_wins_are_named() {
         lww(
             "lww-kv/wrong_merge_overwrites.py",
             "updated/wrong-updated",
-            "the node already had",
+            "The node already had",
         ),
         lww(
             "lww-kv/wrong_merge_overwrites.py",
             "register/backwards-merge",
-            "never move a key back",
+            "A merge must keep the entry",
         )
         .alone()
         .with("--time-limit", "3"),
         lww(
             "lww-kv/wrong_updated_counts_all.py",
             "updated/wrong-updated",
-            "Count only entries",
+            "Count an entry only if",
         ),
         lww(
             "lww-kv/wrong_missing_is_null.py",
@@ -47,7 +47,7 @@ fn mistakes_in_last_writer_wins_are_named() {
         lww(
             "lww-kv/wrong_tie_keeps_mine.py",
             "ties/diverged",
-            "have the same ts",
+            "Inconsistent tie-break",
         ),
         lww(
             "lww-kv/wrong_tie_takes_theirs.py",
@@ -62,7 +62,7 @@ fn mistakes_in_last_writer_wins_are_named() {
         lww(
             "lww-kv/wrong_merge_restamps.py",
             "register/wrong-timestamp",
-            "keeps the timestamp of its write",
+            "keep its original timestamp",
         ),
         lww(
             "lww-kv/wrong_merge_no_reply.py",
@@ -72,7 +72,7 @@ fn mistakes_in_last_writer_wins_are_named() {
         lww(
             "lww-kv/wrong_keeps_greatest_value.py",
             "register/backwards-merge",
-            "keep the entry with the greater timestamp",
+            "keep the entry with the higher timestamp",
         ),
         lww(
             "lww-kv/wrong_gossip_overwrites.py",
@@ -89,12 +89,12 @@ fn mistakes_with_vector_clocks_are_named() {
         vector(
             "vector-kv/wrong_never_siblings.py",
             "siblings/wrong-status",
-            "answered written",
+            "returned written",
         ),
         vector(
             "vector-kv/wrong_rejects_concurrent.py",
             "siblings/wrong-status",
-            "answered a rejection",
+            "returned a rejection",
         ),
         vector(
             "vector-kv/wrong_stale_overwrites.py",
@@ -109,22 +109,22 @@ fn mistakes_with_vector_clocks_are_named() {
         vector(
             "vector-kv/wrong_sibling_count.py",
             "siblings/wrong-status",
-            "siblings is the number of values",
+            "`siblings` is the number of values",
         ),
         vector(
             "vector-kv/wrong_resolve_appends.py",
             "siblings/unresolved",
-            "kv_resolve replaces",
+            "kv_resolve must replace",
         ),
         vector(
             "vector-kv/wrong_lexicographic.py",
             "siblings/wrong-status",
-            "neither dominates the other",
+            "is concurrent with the new one",
         ),
         vector(
             "vector-kv/wrong_compares_sums.py",
             "siblings/wrong-status",
-            "neither dominates the other",
+            "is concurrent with the new one",
         ),
         vector(
             "vector-kv/wrong_strict_dominance.py",
@@ -134,12 +134,12 @@ fn mistakes_with_vector_clocks_are_named() {
         vector(
             "vector-kv/wrong_first_sibling_only.py",
             "siblings/wrong-status",
-            "dominates it",
+            "dominates the new one",
         ),
         vector(
             "vector-kv/wrong_get_returns_one.py",
             "siblings/lost-sibling",
-            "side by side",
+            "Keep concurrent values as siblings",
         ),
     ];
     let cases = cases.map(|case| {
@@ -157,47 +157,47 @@ fn mistakes_of_counters_are_named() {
         counter(
             "counter/wrong_naive.py",
             "counter/lost-add",
-            "only what was added at itself",
+            "counted only its own adds",
         ),
         counter(
             "counter/wrong_ignores_delta.py",
             "counter/lost-add",
-            "are missing",
+            "final read",
         )
         .alone(),
         counter(
             "counter/wrong_value_string.py",
             "protocol/malformed-reply",
-            "a whole number in `value`",
+            "an integer in `value`",
         )
         .alone(),
         counter(
             "counter/wrong_sums_totals.py",
             "counter/phantom-add",
-            "more than",
+            "expected at most",
         ),
         counter(
             "counter/wrong_sends_deltas_once.py",
             "counter/lost-add",
-            "are missing",
+            "final read",
         )
         .with("--loss", "0.3"),
         counter(
             "counter/wrong_sends_deltas_once.py",
             "counter/phantom-add",
-            "more than",
+            "expected at most",
         )
         .with("--duplicate", "0.3"),
         counter(
             "counter/wrong_shares_one_total.py",
             "counter/lost-add",
-            "are missing",
+            "final read",
         )
         .with("--latency", "100"),
         counter(
             "counter/wrong_forwards_add_for_ever.py",
             "counter/phantom-add",
-            "more than",
+            "expected at most",
         )
         .with("--time-limit", "0.5")
         .with("--recovery", "1"),
@@ -221,7 +221,7 @@ fn mistakes_with_digests_are_named() {
         entropy(
             "anti-entropy/wrong_builtin_hash.py",
             "digest/digest-mismatch",
-            "the same in every process",
+            "the same result in every process",
         ),
         entropy(
             "anti-entropy/wrong_digest_is_sum.py",
@@ -245,19 +245,19 @@ fn mistakes_with_syncs_are_named() {
         entropy(
             "anti-entropy/wrong_transferred_what_i_lacked.py",
             "sync/wrong-transferred",
-            "the other side lacked",
+            "the other side was missing",
         )
         .alone(),
         entropy(
             "anti-entropy/wrong_forgets_remote.py",
             "sync/missing-union",
-            "must have the union",
+            "must hold the union",
         )
         .alone(),
         entropy(
             "anti-entropy/wrong_match_inverted.py",
             "sync/wrong-match",
-            "no node ever told",
+            "no node had returned",
         )
         .alone(),
         entropy(
@@ -269,13 +269,13 @@ fn mistakes_with_syncs_are_named() {
         entropy(
             "anti-entropy/wrong_replaces_local.py",
             "sync/lost-element",
-            "must stay",
+            "must not be lost",
         )
         .alone(),
         entropy(
             "anti-entropy/wrong_null_crashes.py",
             "crash/exited",
-            "ended by itself",
+            "exited unexpectedly",
         )
         .alone(),
     ];
@@ -327,18 +327,18 @@ fn mistakes_in_messages_are_named() {
         counter(
             "general/wrong_dest_fixed.py",
             "protocol/reply-to-nobody",
-            "and dest its src",
+            "and dest to its src",
         ),
         wrong(
             "broadcast",
             "general/wrong_field_name.py",
             "protocol/malformed-reply",
-            "expected a field `messages`, which no answer has",
+            "The required field `messages` is missing from every response",
         ),
         counter(
             "general/wrong_type_not_ok.py",
             "protocol/malformed-reply",
-            "expected an answer of type",
+            "expected a response of type",
         ),
     ];
     let cases = cases.map(|case| case.alone().with("--init-timeout", "3000"));
@@ -361,17 +361,17 @@ fn programs_that_are_silent_or_end_are_named() {
         counter(
             "general/wrong_reads_one_line.py",
             "crash/exited",
-            "must go on reading",
+            "must keep reading",
         ),
         counter(
             "general/wrong_syntax_error.py",
             "crash/exited",
-            "before it answered init",
+            "before responding to init",
         ),
     ];
     let alone = alone.map(|case| case.alone().with("--init-timeout", "3000"));
     let mut cases: Vec<Case> = alone.into();
     let crash = "general/wrong_crash_unknown_type.py";
-    cases.push(counter(crash, "crash/exited", "in the middle of the run"));
+    cases.push(counter(crash, "crash/exited", "exited unexpectedly"));
     explain_each(&cases);
 }

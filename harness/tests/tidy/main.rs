@@ -229,3 +229,14 @@ fn links_in_documents_lead_somewhere() {
     }
     report(&complaints);
 }
+
+#[test]
+fn the_troubleshooting_page_quotes_existing_messages() {
+    let code = sources().into_iter().filter(|source| !source.is_test());
+    let mut texts: String = code.map(|source| source.text).collect();
+    texts += &sources::read("checker/src/run/wording.txt");
+    let page = sources::read("docs/how-to/troubleshooting.md");
+    let quotes = page.lines().filter_map(|line| line.strip_prefix("### `"));
+    let missing = quotes.filter(|quote| !texts.contains(quote.trim_end_matches('`')));
+    report(&missing.map(str::to_owned).collect::<Vec<_>>());
+}

@@ -35,7 +35,11 @@ pub(crate) fn pages() -> Vec<Source> {
         path: path.to_owned(),
         text: read(path),
     };
-    let mut found = vec![page("README.md"), page("CHANGELOG.md")];
+    let mut found = vec![
+        page("README.md"),
+        page("CHANGELOG.md"),
+        page("CONTRIBUTING.md"),
+    ];
     collect("docs", ".md", &mut found);
     found
 }

@@ -85,7 +85,7 @@ fn a_value_that_was_sent_once_is_explained_by_the_partition() {
     }
     let report = desk.text("splitbrain check runs/latest");
     assert!(
-        report.contains("partition") && !report.contains("stderr"),
+        report.contains("partition") && !report.to_lowercase().contains("stderr"),
         "{report}"
     );
     assert!(report.lines().count() <= 32, "{report}");
@@ -97,7 +97,7 @@ fn stale_reads_explain_a_gap_without_an_add() {
     let args = "-w g-counter --node-count 3 --time-limit 5 --rate 20 --seed 2";
     let run = run(&desk, &format!("{args} --bin {PROGRAMS}/stale_counter.py"));
     assert!(adds(&run).is_empty());
-    let expected = "received stale data from seq-kv: ... That is the whole difference";
+    let expected = "received stale data from seq-kv: ... This accounts for the entire difference";
     desk.assert_prints("splitbrain check runs/latest", expected);
 }
 
@@ -123,7 +123,7 @@ fn a_missing_newline_is_named() {
     let expected = "n0 wrote a message without a newline:";
     for flags in ["", "--time real --init-timeout 1500"] {
         let command = format!("splitbrain {ECHO} {flags} --bin {PROGRAMS}/no-newline.py");
-        desk.assert_prints(&command, &format!("invalid: {expected}"));
+        desk.assert_prints(&command, &format!("FAIL: {expected}"));
     }
 }
 
@@ -183,11 +183,7 @@ fn the_median_failure_report_is_short() {
             "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
              --nemesis-interval 1 {faults} --bin splitbrain -- node {node} --bug {name}"
         ));
-        lengths.extend(
-            report
-                .starts_with("invalid")
-                .then(|| report.lines().count()),
-        );
+        lengths.extend(report.starts_with("FAIL").then(|| report.lines().count()));
     }
     lengths.sort_unstable();
     println!("lines of the failure reports: {lengths:?}");

@@ -52,7 +52,7 @@ fn main() {
             .chain(network.next_ns())
             .min();
         let Some(next) = next else {
-            eprintln!("nothing is left to happen at {} ms", world.now_ns() / MS);
+            eprintln!("no events are pending at {} ms", world.now_ns() / MS);
             break;
         };
         world.advance_to(next);

@@ -19,8 +19,11 @@ pub fn probe() -> Result<Abilities, Error> {
 
 fn unavailable() -> Error {
     Error::Unavailable {
-        what: format!("this build for {OS} on {ARCH} cannot trace programs, so no run repeats"),
-        hint: "use --time real, or Linux on x86-64 or ARM, also in a container: docs/how-to/install.md"
+        what: format!(
+            "this build for {OS} on {ARCH} cannot trace programs, so runs are not deterministic"
+        ),
+        hint: "use --time real, or run on Linux (x86-64 or ARM), for example in a container. See \
+             docs/how-to/install.md"
             .to_owned(),
     }
 }

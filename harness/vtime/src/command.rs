@@ -118,7 +118,7 @@ pub enum Exit {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// This machine does not allow it.
-    #[error("virtual time is not to be had here: {what}")]
+    #[error("virtual time is not available: {what}")]
     Unavailable {
         /// What was refused.
         what: String,
@@ -126,7 +126,7 @@ pub enum Error {
         hint: String,
     },
     /// The program could not be started.
-    #[error("the program cannot be started: {what}")]
+    #[error("cannot start the program: {what}")]
     Start {
         /// The number of the error of `execve`.
         errno: i32,

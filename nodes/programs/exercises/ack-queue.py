@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""A queue whose jobs come again until they are acknowledged."""
+"""A queue that redelivers jobs until they are acknowledged."""
 import random
 import time
 
 import node
 
-visible_s = {}      # by job: from when on it is handed out
+visible_s = {}      # job -> time at which it becomes visible
 acked = []
 
 

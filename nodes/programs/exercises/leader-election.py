@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Elects a leader as Raft does."""
+"""Leader election, as in Raft."""
 import math
 import random
 import time
@@ -11,7 +11,7 @@ SCALE = 4 if node.bug == "slow-heartbeats" else 1
 
 
 def see(other):
-    """Whoever hears of a greater term follows it."""
+    """Adopts a term that is greater than the current one."""
     global term, voted_for, state
     if other > term or node.bug == "forgets-term" and other != term:
         term, voted_for = other, None
@@ -42,7 +42,7 @@ def stand():
                 tick()
 
     for name in node.others:
-        # A request that comes later would speak of an old term.
+        # A retried request would carry an old term.
         node.ask(name, count, once=True, type="request_vote", term=term, candidate=node.id)
     if node.bug == "leads-at-once" or not node.others:
         state = "leader"

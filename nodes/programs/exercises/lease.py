@@ -4,7 +4,7 @@ import time
 
 import node
 
-leases = {}         # by key: the last token, and when its lease ends
+leases = {}         # key -> last token and expiry time
 
 
 @node.on

@@ -3,7 +3,7 @@
 import node
 
 clock = 0
-requests = {}       # the open request of each node, by its time
+requests = {}       # node -> timestamp of its pending request
 replied = set()
 
 

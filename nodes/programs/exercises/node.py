@@ -1,6 +1,6 @@
-"""A node: handlers by the type of a message, requests to other nodes, timers.
+"""A small node library: message handlers, requests to other nodes, and timers.
 
-`--bug NAME` builds in one of the bugs that the exercise's file lists; without it the program is right.
+`--bug NAME` enables one of the bugs listed in the workload file. Without it, the program is correct.
 """
 import json
 import sys
@@ -10,7 +10,7 @@ import time
 bug = sys.argv[-1] if len(sys.argv) > 1 else None
 id = None           # this node's name
 all = []            # the names of all nodes
-others = []         # those of the other nodes
+others = []         # the names of the other nodes
 settings = {}       # the whole body of init
 
 RETRY_S = 0.2
@@ -23,7 +23,7 @@ next_id = 0
 
 
 def on(handler):
-    """Calls a function with every message of the type that is its name."""
+    """Registers a function as the handler for the message type of the same name."""
     handlers[handler.__name__] = handler
     return handler
 
@@ -39,7 +39,7 @@ def reply(message, **body):
 
 
 def ask(dest, then, once=False, **body):
-    """Sends a request, again and again unless `once` is enough, and calls `then` with the answer."""
+    """Sends a request, retries it unless `once` is set, and calls `then` with the response."""
     global next_id
     with lock:
         next_id += 1
@@ -58,7 +58,7 @@ def ask_again():
 
 
 def every(seconds, action):
-    """Calls a function at intervals."""
+    """Calls a function periodically."""
     def repeat():
         while True:
             time.sleep(seconds)
@@ -68,7 +68,7 @@ def every(seconds, action):
 
 
 def run(start=None):
-    """Handles messages until the input ends; `start` is called after init."""
+    """Handles messages until stdin is closed. Calls `start` after init."""
     global id, all, others, settings
     for line in sys.stdin:
         message = json.loads(line)

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""An observed-remove set: every add has a tag of its own, and a removal buries the tags that it sees."""
+"""An observed-remove set. Each add has a unique tag, and a removal tombstones the tags it has seen."""
 import itertools
 
 import node
 
-added = {}          # elements by tag
+added = {}          # tag -> element
 tombstones = set()
 numbers = itertools.count()
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""A log that n0 keeps; the others pass requests on to it and store copies."""
+"""A log with n0 as the primary. The other nodes forward requests to it and store replicas."""
 import node
 
 log = []
 
 
 def at_n0(handler):
-    """Passes requests on to n0."""
+    """Forwards requests to n0."""
     def handle(message):
         own = node.bug == "own-copy" and handler.__name__ == "poll"
         if node.id == "n0" or own:
@@ -28,7 +28,7 @@ seen = {}
 def append(message):
     value = message["body"]["value"]
     if value in seen:
-        # It was asked again: the answer is on its way, or was lost.
+        # A duplicate request: the response is in flight or was lost.
         return node.reply(message, offset=seen[value]) if seen[value] is not None else None
     seen[value] = None
     log.append(value)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A saga; each step is done by another node."""
+"""A saga in which other nodes perform the steps."""
 import node
 
 

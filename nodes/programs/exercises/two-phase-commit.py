@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Two-phase commit: the node that a client asks coordinates."""
+"""Two-phase commit. The node that receives the client's request is the coordinator."""
 import node
 
 outcomes = {}

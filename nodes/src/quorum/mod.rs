@@ -36,10 +36,10 @@ pub const QUORUM_CLIENT: &str = "quorum-client";
 pub const PROGRAMS: [(&str, &str); 2] = [
     (
         QUORUM_KV,
-        "A replica of a key-value store over HTTP, with quorums",
+        "Replica of a quorum-based key-value store over HTTP",
     ),
     (
         QUORUM_CLIENT,
-        "A client of three such replicas, which writes result.txt",
+        "Client for three quorum-kv replicas that writes result.txt",
     ),
 ];

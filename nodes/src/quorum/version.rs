@@ -20,7 +20,7 @@ pub struct Version {
 
 /// A text that is no version.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no version: expected a number, a dash and a name, as in \"3-peer0\"")]
+#[error("invalid version {0:?}: expected a number, a dash and a name, such as \"3-peer0\"")]
 pub struct BadVersion(String);
 
 impl fmt::Display for Version {
@@ -80,6 +80,6 @@ mod tests {
             assert!(text.parse::<Version>().is_err(), "{text}");
         }
         let error = "three".parse::<Version>().expect_err("no number");
-        assert!(error.to_string().starts_with("\"three\" is no version"));
+        assert!(error.to_string().starts_with("invalid version \"three\""));
     }
 }

@@ -36,7 +36,8 @@ pub struct UnknownBug(pub String);
 pub const QUORUM_BUGS: &[QuorumBug] = &[
     QuorumBug {
         name: "write-one",
-        what: "W=1: acknowledges a PUT when it has stored it itself, and asks nobody for versions.",
+        what: "Acknowledges a PUT after storing it locally (W=1), without checking its peers' \
+               versions.",
         caught_by: &["cut-off-writer"],
         items: &[
             "peer0-left-out",
@@ -49,7 +50,7 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     },
     QuorumBug {
         name: "read-one",
-        what: "R=1: answers a GET with what it has itself.",
+        what: "R=1: serves a GET from its local state.",
         caught_by: &["left-out-reader"],
         items: &[
             "peer0-left-out",
@@ -62,7 +63,7 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     },
     QuorumBug {
         name: "version-tie",
-        what: "Versions are counters without a name, so that two coordinators take the same one.",
+        what: "Omits the replica's name from versions, so two coordinators can pick the same one.",
         caught_by: &["concurrent-writers"],
         items: &["two-coordinators"],
         anomalies: &["stale-read", "version-tie"],
@@ -70,8 +71,8 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     },
     QuorumBug {
         name: "no-read-repair",
-        what: "A GET leaves a value that only one replica has where it is, and the next GET misses \
-               it.",
+        what: "A GET does not write back a value that only one replica has, so the next GET can \
+               miss it.",
         caught_by: &["slow-writer"],
         items: &["slow-coordinator"],
         anomalies: &["stale-read"],
@@ -79,7 +80,7 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     },
     QuorumBug {
         name: "ack-before-replication",
-        what: "Acknowledges a PUT that only it has, and sends it to its peers half a second later.",
+        what: "Acknowledges a PUT immediately and replicates it half a second later.",
         caught_by: &["read-at-once", "killed-writer"],
         items: &["calm", "atomic", "two-coordinators", "slow-coordinator"],
         anomalies: &["stale-read"],
@@ -87,7 +88,7 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
     },
     QuorumBug {
         name: "alone-when-cut",
-        what: "Answers from itself alone, PUT and GET, when no peer can be reached.",
+        what: "Serves PUT and GET from its local state when it cannot reach any peer.",
         caught_by: &["cut-off-writer", "cut-off-reader"],
         items: &["cut-off"],
         anomalies: &["stale-read"],

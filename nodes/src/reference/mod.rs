@@ -35,42 +35,42 @@ pub struct NodeDef {
 pub const NODES: &[NodeDef] = &[
     NodeDef {
         name: "echo",
-        title: "Sends back what it was sent",
+        title: "Echoes each request",
         new: |flaws| Box::new(echo::Echo::new(flaws)),
     },
     NodeDef {
         name: "unique-ids",
-        title: "Ids that nobody gets twice",
+        title: "Generates globally unique IDs",
         new: |flaws| Box::new(unique_ids::UniqueIds::new(flaws)),
     },
     NodeDef {
         name: "broadcast",
-        title: "Messages that reach all nodes, along a topology",
+        title: "Broadcasts messages to all nodes along a topology",
         new: |flaws| Box::new(broadcast::Broadcast::new(flaws)),
     },
     NodeDef {
         name: "g-set",
-        title: "A set that only grows",
+        title: "Grow-only set",
         new: |flaws| Box::new(broadcast::Broadcast::g_set(flaws)),
     },
     NodeDef {
         name: "g-counter",
-        title: "A counter that only grows",
+        title: "Grow-only counter",
         new: |flaws| Box::new(g_counter::Counter::growing(flaws)),
     },
     NodeDef {
         name: "pn-counter",
-        title: "A counter that is added to and subtracted from",
+        title: "Counter with increments and decrements",
         new: |flaws| Box::new(g_counter::Counter::new(flaws)),
     },
     NodeDef {
         name: "lin-kv",
-        title: "A linearizable key-value store, replicated by Raft",
+        title: "Linearizable key-value store, replicated with Raft",
         new: |flaws| Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
     },
     NodeDef {
         name: "raft",
-        title: "The same as lin-kv, with the bugs of Raft",
+        title: "Same as lin-kv, with Raft-specific bugs for --bug",
         new: |flaws| match flaws.has(Flaw::UsesService) {
             true => Box::new(proxy::Proxy::new(flaws, Service::LinKv)),
             false => Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
@@ -78,47 +78,47 @@ pub const NODES: &[NodeDef] = &[
     },
     NodeDef {
         name: "kafka",
-        title: "Logs with committed offsets, with one primary",
+        title: "Kafka-style logs with a single primary",
         new: |flaws| Box::new(primary::Primary::new(flaws, Logs::new(flaws))),
     },
     NodeDef {
         name: "txn-list-append",
-        title: "Strict serializable transactions with one primary",
+        title: "Strict serializable transactions with a single primary",
         new: |flaws| Box::new(primary::Primary::new(flaws, Lists::new(flaws))),
     },
     NodeDef {
         name: "txn-rw-register",
-        title: "Totally available transactions, read committed",
+        title: "Totally available, read committed transactions",
         new: |flaws| Box::new(txn_rw_register::Registers::new(flaws)),
     },
     NodeDef {
         name: "lww-kv",
-        title: "A key-value store where the last writer wins",
+        title: "Last-writer-wins key-value store",
         new: |flaws| Box::new(lww_kv::LwwKv::new(flaws)),
     },
     NodeDef {
         name: "vector-kv",
-        title: "A key-value store that keeps concurrent values",
+        title: "Key-value store with vector clocks and siblings",
         new: |flaws| Box::new(vector_kv::VectorKv::new(flaws)),
     },
     NodeDef {
         name: "anti-entropy",
-        title: "A set that is compared by digest before it is sent",
+        title: "Set with digest-based anti-entropy",
         new: |flaws| Box::new(anti_entropy::AntiEntropy::new(flaws)),
     },
     NodeDef {
         name: "seq-kv",
-        title: "Passes requests on to the service seq-kv",
+        title: "Forwards requests to the seq-kv service",
         new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::SeqKv)),
     },
     NodeDef {
         name: "lww-kv-service",
-        title: "Passes requests on to the service lww-kv",
+        title: "Forwards requests to the lww-kv service",
         new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::LwwKv)),
     },
     NodeDef {
         name: "lin-tso",
-        title: "Passes requests on to the service lin-tso",
+        title: "Forwards requests to the lin-tso service",
         new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::LinTso)),
     },
 ];

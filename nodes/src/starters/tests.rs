@@ -63,7 +63,7 @@ fn check(place: &Place, bin: &str) {
     let output = child.wait_with_output().unwrap();
     let log = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success(), "{log}");
-    assert!(log.contains("I am n0 of"), "{log}");
+    assert!(log.contains("Initialized n0, cluster: "), "{log}");
     let lines: Vec<Value> = String::from_utf8(output.stdout)
         .unwrap()
         .lines()

@@ -1,4 +1,4 @@
-// A node for {{workload}}. It answers init, and nothing else yet.
+// A node for {{workload}}. So far, it only handles init.
 package main
 
 import (
@@ -9,7 +9,7 @@ import (
 	"os"
 )
 
-// Body is what a message says. Numbers stay as they were written.
+// Body is the payload of a message. Numbers are decoded as json.Number.
 type Body map[string]any
 
 // Message is one line on stdin or stdout.
@@ -21,8 +21,8 @@ type Message struct {
 
 // Node is the state of this node.
 type Node struct {
-	id        string // who this node is, known after init
-	ids       []any  // all nodes, this one too
+	id        string // this node's ID, set by init
+	ids       []any  // all node IDs, including this one
 	nextMsgID int
 }
 
@@ -34,11 +34,11 @@ func (n *Node) send(dest string, body Body) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// os.Stdout has no buffer: the line is out at once. A bufio.Writer would need Flush.
+	// os.Stdout is unbuffered. If you use a bufio.Writer, call Flush after each line.
 	fmt.Fprintf(os.Stdout, "%s\n", line)
 }
 
-// reply answers a request; in_reply_to says which one.
+// reply responds to a request, setting in_reply_to to the request's msg_id.
 func (n *Node) reply(request Message, body Body) {
 	body["in_reply_to"] = request.Body["msg_id"]
 	n.send(request.Src, body)
@@ -50,13 +50,13 @@ func (n *Node) handle(message Message) {
 	case "init":
 		n.id, _ = body["node_id"].(string)
 		n.ids, _ = body["node_ids"].([]any)
-		log.Printf("I am %s of %v", n.id, n.ids)
+		log.Printf("Initialized %s, cluster: %v", n.id, n.ids)
 		n.reply(message, Body{"type": "init_ok"})
-	// Add the requests of {{workload}} here, each with a case:
+	// Add a case here for each {{workload}} request:
 	// {{rpcs}}
 	default:
 		if _, isReply := body["in_reply_to"]; isReply {
-			return // an answer to something that this node sent
+			return // a response to a request from this node
 		}
 		if _, hasID := body["msg_id"]; hasID {
 			text := fmt.Sprintf("this node does not know %v", body["type"])
@@ -66,7 +66,7 @@ func (n *Node) handle(message Message) {
 }
 
 func main() {
-	log.SetOutput(os.Stderr) // stdout belongs to the messages
+	log.SetOutput(os.Stderr) // stdout is reserved for messages
 	node := &Node{}
 	reader := bufio.NewReader(os.Stdin)
 	decoder := json.NewDecoder(reader)

@@ -1,7 +1,7 @@
-// A linearizable key-value store on top of a Raft that was written for labrpc. build.sh builds it.
+// A linearizable key-value store on top of a Raft written for labrpc. Build it with build.sh.
 //
-// Every request becomes a command in the log, reads too. The node that was asked answers when it
-// has applied that command itself, so a follower with a wrong log shows in its answers.
+// Every request, including a read, becomes a command in the log. The node that received the request
+// responds after applying the command itself, so a follower's incorrect log is visible to clients.
 package main
 
 import (
@@ -20,11 +20,11 @@ import (
 )
 
 var (
-	snapshotEvery = flag.Int("snapshot", 0, "call Snapshot after this many entries; 0 for never")
-	callTimeout   = flag.Duration("call-timeout", time.Second, "when Call returns false")
+	snapshotEvery = flag.Int("snapshot", 0, "call Snapshot every N entries (0 disables snapshots)")
+	callTimeout   = flag.Duration("call-timeout", time.Second, "how long Call waits before it returns false")
 )
 
-// A request is proposed again until it is answered, for as long as clients wait by default.
+// A request is proposed repeatedly until it gets a response, up to the default client timeout.
 const (
 	retryAfter = 500 * time.Millisecond
 	attempts   = 10
@@ -40,10 +40,10 @@ type node struct {
 
 func main() {
 	flag.Parse()
-	runtime.GOMAXPROCS(1) // idle threads cost time under a virtual clock, which runs one at a time
+	runtime.GOMAXPROCS(1) // virtual time runs one thread at a time, so idle threads only add overhead
 	var seed int64
 	check(binary.Read(cryptorand.Reader, binary.BigEndian, &seed))
-	rand.Seed(seed) // as the course's tester does; or all nodes would draw the same time-outs
+	rand.Seed(seed) // like the course's tester; otherwise all nodes would pick the same timeouts
 
 	n := &node{network: labrpc.MakeNetwork()}
 	n.network.Timeout = *callTimeout
@@ -76,13 +76,13 @@ func (n *node) handle(message labrpc.Message) {
 		go n.propose(body.request)
 	case "forward":
 		go n.raft.Start(string(body.Op))
-	case "error": // answering it could go on for ever
+	case "error": // replying to an error could cause an endless exchange
 	default:
 		n.network.Send(message.Src, failure(body.request, 10, "this node does not know "+body.Type))
 	}
 }
 
-// start calls Make. It does so by reflection: the packages of its types depend on the year.
+// start calls Make through reflection, because its types live in different packages each year.
 func (n *node) start() {
 	var peers []*labrpc.ClientEnd
 	me := 0
@@ -99,7 +99,7 @@ func (n *node) start() {
 	})
 	persister.Open("raft.state")
 	n.store.restore(persister.ReadSnapshot())
-	// Some Rafts seed their time-outs with the clock, and virtual clocks begin alike.
+	// Some Rafts seed their timeouts from the clock, and virtual clocks start at similar times.
 	time.Sleep(time.Duration(rand.Int63n(int64(10 * time.Millisecond))))
 
 	applyCh := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, makeRaft.Type().In(3).Elem()), 0)
@@ -115,9 +115,9 @@ func (n *node) start() {
 	}()
 }
 
-// propose gets a request into the log. The interface of a Raft does not name the leader, so a
-// follower forwards to all nodes, and Start refuses at all but the leader. The command is a string:
-// gob knows that type, and it can be compared.
+// propose adds a request to the log. The Raft interface does not expose the leader, so a follower
+// forwards the request to all nodes, and Start rejects it everywhere but on the leader. The command
+// is a string, because gob supports strings and they are comparable.
 func (n *node) propose(r request) {
 	command, err := json.Marshal(r)
 	check(err)
@@ -133,13 +133,13 @@ func (n *node) propose(r request) {
 	}
 }
 
-// apply takes an ApplyMsg of any year since 2018.
+// apply handles an ApplyMsg from any version of the course since 2018.
 func (n *node) apply(message reflect.Value) {
 	field := message.FieldByName
 	if valid := field("SnapshotValid"); valid.IsValid() && valid.Bool() {
 		term, index := int(field("SnapshotTerm").Int()), int(field("SnapshotIndex").Int())
 		snapshot := field("Snapshot").Bytes()
-		// In 2021 and 2022 the service asks before it installs a snapshot.
+		// In the 2021 and 2022 labs, the service asks Raft before it installs a snapshot.
 		asked, asks := n.raft.(interface{ CondInstallSnapshot(int, int, []byte) bool })
 		if !asks || asked.CondInstallSnapshot(term, index, snapshot) {
 			n.store.restore(snapshot)

@@ -9,7 +9,7 @@ import (
 	"adapter/labrpc"
 )
 
-// request is what a client asks. As JSON it is a command of the log.
+// request is a client request. Its JSON form is a command in the log.
 type request struct {
 	Type   string          `json:"type"`
 	Key    json.RawMessage `json:"key,omitempty"`
@@ -20,21 +20,21 @@ type request struct {
 	MsgID  int64           `json:"msg_id"`
 }
 
-// session is the last request of a client that was executed. A client has one request open at a
-// time and numbers them upwards, so this is enough to execute each at most once.
+// session is a client's last executed request. A client has one pending request at a time and uses
+// increasing IDs, so this is enough to execute each request at most once.
 type session struct {
 	MsgID  int64
 	Answer json.RawMessage
 }
 
-// state is what is replicated. As JSON it is a snapshot.
+// state is the replicated state. Its JSON form is a snapshot.
 type state struct {
 	Applied  int
 	Values   map[string]json.RawMessage
 	Sessions map[string]session
 }
 
-// store is the state machine, and the clients that wait at this node.
+// store holds the state machine and the clients that are waiting on this node.
 type store struct {
 	mu sync.Mutex
 	state
@@ -60,7 +60,7 @@ func (s *store) isAwaited(r request) bool {
 	return waits && id == r.MsgID
 }
 
-// apply executes the next entry of the log, and returns false for one that it has had before.
+// apply executes the next log entry. It returns false if the entry was already applied.
 func (s *store) apply(index int, command interface{}) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,20 +68,20 @@ func (s *store) apply(index int, command interface{}) bool {
 		return false
 	}
 	if index > s.Applied+1 {
-		log.Fatalf("error: applyCh skips entries: index %d came after %d", index, s.Applied)
+		log.Fatalf("error: applyCh skipped entries: got index %d after %d", index, s.Applied)
 	}
 	s.Applied = index
 	var r request
 	text, _ := command.(string)
 	if json.Unmarshal([]byte(text), &r) != nil {
-		return true // an entry of the Raft's own, such as a no-op
+		return true // an internal Raft entry, such as a no-op
 	}
 	if last, known := s.Sessions[r.Client]; !known || last.MsgID < r.MsgID {
 		answer, err := json.Marshal(s.execute(r))
 		check(err)
 		s.Sessions[r.Client] = session{r.MsgID, answer}
 	}
-	// An answer that came with a snapshot goes out here too, when its request is proposed again.
+	// A response that arrived in a snapshot is also sent here, when its request is proposed again.
 	if id, waits := s.awaited[r.Client]; waits && id == s.Sessions[r.Client].MsgID {
 		delete(s.awaited, r.Client)
 		s.send(r.Client, s.Sessions[r.Client].Answer)
@@ -119,14 +119,14 @@ func (s *store) snapshot() []byte {
 	return snapshot
 }
 
-// restore installs a snapshot, unless it is empty or behind.
+// restore installs a snapshot, unless it is empty or older than the current state.
 func (s *store) restore(snapshot []byte) {
 	if len(snapshot) == 0 {
 		return
 	}
 	var restored state
 	if err := json.Unmarshal(snapshot, &restored); err != nil {
-		log.Fatalf("error: a snapshot is not what Snapshot was given: %v", err)
+		log.Fatalf("error: cannot decode a snapshot (expected the bytes that were passed to Snapshot): %v", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,76 +8,77 @@ use serde::{Deserialize, Serialize};
 
 use super::records::{Cell, Records, RunRecord, Shard};
 
-/// What `campaign --format json` and `merge --format json` print.
+/// The result of a campaign, as printed by `campaign --format json` and `merge --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CampaignDocument {
     /// The name and version of this format.
     pub schema: String,
-    /// The campaign's name.
+    /// The name of the campaign.
     pub name: String,
-    /// All cells together; unknown if a control misbehaves.
+    /// The combined verdict of all cells, or `unknown` if a self-check failed.
     pub verdict: Verdict,
-    /// Why, in a sentence.
+    /// A short summary of the result.
     pub summary: String,
-    /// Whether a control misbehaved.
+    /// Whether a self-check failed, which makes the results unreliable.
     pub void: bool,
-    /// A hash of what was to be run.
+    /// A hash of the planned runs.
     pub plan_hash: String,
-    /// A hash of the ids, verdicts and journals of all runs that were done.
+    /// A hash of the ids, verdicts and journals of all completed runs.
     pub results_hash: String,
-    /// Programs by options, without the controls.
+    /// The result for each combination of program and options, excluding self-checks.
     pub cells: Vec<CellResult>,
-    /// The programs that must fail and must pass.
+    /// The self-checks: known-bad programs that must fail and known-good programs that must pass.
     pub controls: Vec<ControlResult>,
 }
 
-/// The runs of one program with one set of options.
+/// The results of one program with one set of options.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CellResult {
-    /// Which.
+    /// The program and its options.
     #[serde(flatten)]
     pub cell: Cell,
-    /// Invalid if more runs failed than may.
+    /// The verdict for this cell: `invalid` if more runs failed than `max_failure_rate` allows.
     pub verdict: Verdict,
-    /// Number of runs that were done.
+    /// The number of completed runs.
     pub runs: usize,
-    /// Of these, the invalid ones.
+    /// The number of runs that failed.
     pub invalid: usize,
-    /// The undecided ones.
+    /// The number of inconclusive runs.
     pub unknown: usize,
-    /// The invalid ones that were not so a second time.
+    /// The number of failed runs that did not fail again when retried.
     pub flaky: usize,
-    /// The runs that were not done: first and last of each range, counted from 1.
+    /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
     pub not_done: Vec<[u32; 2]>,
-    /// The first run for each cause, invalid ones before unknown ones.
+    /// The first run for each distinct cause. Failed runs are listed before inconclusive ones.
     pub failures: Vec<Failure>,
 }
 
-/// The first run of a cell that failed by a cause.
+/// The first run in a cell that failed for a given cause.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Failure {
-    /// The anomaly or check.
+    /// The anomaly id, or the name of the check that did not pass.
     pub cause: String,
-    /// Which run of the cell, from 1.
+    /// The 1-based number of the run within its cell.
     pub after_seeds: u32,
-    /// Its seed.
+    /// The seed of the run.
     pub seed: String,
-    /// Its id; it is kept in `runs/ID` of the campaign's directory.
+    /// The run id. The run is stored in `runs/ID` in the campaign directory.
     pub id: String,
-    /// What happened.
+    /// A short description of the failure.
     pub summary: String,
 }
 
-/// How a control did on a workload.
+/// The result of one self-check on one workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ControlResult {
-    /// The program's name.
+    /// The name of the program.
     pub program: String,
-    /// The workload.
+    /// The name of the workload.
     pub workload: String,
-    /// Whether it must fail, or else pass.
+    /// True if the program is expected to fail, and false if it is expected to pass.
     pub must_fail: bool,
-    /// Whether it did; not known as long as further runs can decide that.
+    /// Whether the program behaved as expected. Null while the remaining runs could still decide
+    /// this.
     pub behaves: Option<bool>,
 }
 
@@ -103,7 +104,7 @@ impl CampaignDocument {
         );
         match sum(|one| one.unknown) {
             0 => summary += ".",
-            unknown => summary += &format!(", and {unknown} could not be decided."),
+            unknown => summary += &format!(", {unknown} inconclusive."),
         }
         if let Some(lack) = lack(records, &cells, &controls) {
             verdict = verdict.max(Verdict::Unknown);
@@ -119,18 +120,17 @@ impl CampaignDocument {
             ..
         }) = misbehaving
         {
-            let what = match must_fail {
-                true => {
-                    "must fail and did not, so these runs may be too short or too calm to find anything"
-                }
-                false => {
-                    "must pass and did not, so these options or this machine may fail any program"
-                }
+            verdict = Verdict::Unknown;
+            summary = match must_fail {
+                true => format!(
+                    "Self-check failed: the known-bad node `{program}` did not fail {workload}. \
+                     The runs may be too short or inject too few faults to expose bugs."
+                ),
+                false => format!(
+                    "Self-check failed: the known-good node `{program}` did not pass {workload}. \
+                     Even a correct program may fail with these options or on this machine."
+                ),
             };
-            (verdict, summary) = (
-                Verdict::Unknown,
-                format!("The campaign is void: on {workload}, `{program}` {what}."),
-            );
         }
         let mut hasher = blake3::Hasher::new();
         for run in records.runs.values() {
@@ -159,7 +159,7 @@ fn lack(records: &Records, cells: &[CellResult], controls: &[ControlResult]) -> 
     let lacks_runs =
         |one: &CellResult| one.runs == 0 || !manifest.is_timed && !one.not_done.is_empty();
     if missing == [manifest.shard] {
-        Some("It has not come to its end; the same command goes on with it.".to_owned())
+        Some("The campaign is incomplete. Run the same command to resume it.".to_owned())
     } else if !missing.is_empty() {
         let names: Vec<String> = missing.iter().take(NAMED).map(Shard::to_string).collect();
         let more = if missing.len() > NAMED {
@@ -168,11 +168,11 @@ fn lack(records: &Records, cells: &[CellResult], controls: &[ControlResult]) -> 
             ""
         };
         Some(format!(
-            "Shards are missing or have not ended: {}{more}.",
+            "Missing or unfinished shards: {}{more}.",
             names.join(", ")
         ))
     } else {
-        (is_open || cells.iter().any(lacks_runs)).then(|| "Runs are missing.".to_owned())
+        (is_open || cells.iter().any(lacks_runs)).then(|| "Some runs are missing.".to_owned())
     }
 }
 
@@ -276,10 +276,8 @@ impl CellResult {
     /// Its first failure, flaky runs, and what was not done.
     #[must_use]
     pub fn note(&self) -> String {
-        let first = self.failures.first().map(|first| match first.after_seeds {
-            1 => format!("{} after 1 seed", first.cause),
-            seeds => format!("{} after {seeds} seeds", first.cause),
-        });
+        let first = self.failures.first();
+        let first = first.map(|it| format!("{}, first on run {}", it.cause, it.after_seeds));
         let flaky = (self.flaky > 0).then(|| format!("{} flaky", self.flaky));
         let ranges = self
             .not_done
@@ -292,7 +290,7 @@ impl CellResult {
         let ranges: Vec<String> = ranges
             .chain(self.not_done.get(3).map(|_| "...".to_owned()))
             .collect();
-        let not_done = (!ranges.is_empty()).then(|| format!("not done: {}", ranges.join(", ")));
+        let not_done = (!ranges.is_empty()).then(|| format!("missing runs: {}", ranges.join(", ")));
         [first, flaky, not_done]
             .into_iter()
             .flatten()

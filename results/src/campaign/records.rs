@@ -25,20 +25,21 @@ pub struct Manifest {
     pub ended: BTreeSet<Shard>,
 }
 
-/// One program with one set of options; its runs differ in their seeds.
+/// One program with one set of options. The runs of a cell differ in their seeds.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Cell {
-    /// The program's name.
+    /// The name of the program.
     pub program: String,
-    /// The workload.
+    /// The name of the workload.
     pub workload: String,
-    /// What tells it from other cells of the workload: `node_count=3`.
+    /// The options that distinguish this cell from others of the same workload, such as
+    /// `node_count=3`.
     pub variant: String,
-    /// The verdict that it must reach, if it is a control.
+    /// The expected verdict, if the cell is a self-check.
     pub control: Option<Verdict>,
-    /// Number of runs in the plan.
+    /// The number of planned runs.
     pub planned: u32,
-    /// The share of runs that may be invalid.
+    /// The fraction of runs that are allowed to fail.
     pub max_failure_rate: f64,
 }
 
@@ -84,7 +85,7 @@ impl FromStr for Shard {
                 Ok(Self { index, count })
             }
             _ => Err(format!(
-                "`{text}` is no shard: expected I/N with I from 1 to N, such as 2/8"
+                "invalid shard `{text}`: expected I/N with I between 1 and N, such as 2/8"
             )),
         }
     }

@@ -90,7 +90,7 @@ fn thresholds_and_time_budgets() {
         assert_eq!(verdict(&all), expected, "{runs}");
     }
     let note = CampaignDocument::of(&records(["-i--", "", ""])).cells[0].note();
-    assert_eq!(note, "lost-add after 2 seeds; not done: 1, 3 to 4");
+    assert_eq!(note, "lost-add, first on run 2; missing runs: 1, 3 to 4");
 }
 
 #[test]

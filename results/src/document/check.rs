@@ -4,50 +4,51 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The judgement of a recorded history.
+/// The result of checking a recorded history, as printed by `check --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CheckDocument {
-    /// Which document this is.
+    /// The name and version of this format.
     pub schema: String,
-    /// What was decided.
+    /// The verdict for the whole history.
     pub verdict: Verdict,
-    /// One sentence.
+    /// A one-sentence summary of the result.
     pub summary: String,
-    /// The file, or `-`.
+    /// The path of the history file, or `-` for stdin.
     pub file: String,
-    /// What the history was taken to be about.
+    /// The data type that the history was checked against, such as `register`.
     pub model: String,
-    /// What was asked of it.
+    /// The consistency level that was requested.
     pub level: String,
-    /// How many operations were recorded.
+    /// The number of operations in the history.
     pub operations: u64,
-    /// How many of them were judged.
+    /// The number of operations that were checked.
     pub judged: u64,
-    /// How many objects there are.
+    /// The number of independent objects, such as keys, in the history.
     pub objects: u64,
-    /// How many objects were decided how.
+    /// The number of objects decided by each checking method.
     pub methods: std::collections::BTreeMap<String, u64>,
-    /// Whether anything could have gone wrong.
+    /// Statistics that show how thoroughly the history exercised the system.
     pub coverage: Coverage,
-    /// What cannot have happened, one for each object that is wrong.
+    /// The violations found, one for each object that failed the check.
     pub violations: Vec<Violation>,
-    /// The objects of which it is not known.
+    /// The objects for which the checker reached no verdict.
     pub undecided: Vec<Undecided>,
-    /// What is known of weaker levels, where it was asked or the history is not linearizable.
+    /// The results for each consistency level. Present if a weaker level was requested or the
+    /// history is not linearizable.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub levels: Vec<LevelRow>,
-    /// The levels that hold and are not implied by others that do.
+    /// The consistency levels that hold and are not implied by another level that holds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strongest: Vec<String>,
-    /// How stale reads are, where that was measured.
+    /// Statistics on stale reads, if they were measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staleness: Option<StalenessFigures>,
-    /// Why the history was not read to its end, if so.
+    /// The error that stopped the history from being read to the end, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broken_off: Option<String>,
-    /// How long reading took.
+    /// The time spent reading the history, in seconds.
     pub read_s: f64,
-    /// How long judging took.
+    /// The time spent checking the history, in seconds.
     pub check_s: f64,
 }
 
@@ -56,117 +57,118 @@ impl CheckDocument {
     pub const SCHEMA: &'static str = "splitbrain/check/1";
 }
 
-/// Operations that are not possible as recorded.
+/// A set of operations that violates the consistency model.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Violation {
-    /// The kind.
+    /// The anomaly id, as accepted by `splitbrain explain`.
     #[serde(rename = "type")]
     pub kind: String,
-    /// The object, as JSON, where there are several.
+    /// The key of the affected object as JSON, if the history has several objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// What happened.
+    /// A short description of the violation.
     pub summary: String,
-    /// Why it is impossible.
+    /// A step-by-step explanation of why the operations violate the model.
     pub steps: Vec<String>,
-    /// These operations are impossible by themselves, in the order in which they began.
+    /// The operations that form the counterexample, in order of invocation.
     pub ops: Vec<CheckedOp>,
 }
 
-/// An operation of a violation.
+/// An operation in a counterexample.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CheckedOp {
-    /// The line in which it begins, from 1.
+    /// The 1-based line of the invocation in the history file. Reports call the operation `op N`
+    /// with this number.
     pub line: u32,
-    /// The line in which it ends, if that is known.
+    /// The line of the completion. Absent if the operation is indeterminate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end_line: Option<u32>,
-    /// Who did it.
+    /// The process that invoked the operation.
     pub process: String,
-    /// What it did: `write 3`, `read 4`.
+    /// The function and its value, such as `write 3` or `read 4`.
     pub op: String,
-    /// Whether it certainly did not happen.
+    /// Whether the operation definitely did not take effect.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_failed: bool,
-    /// Whether the sentences speak of it; others make sense of those.
+    /// Whether the explanation refers to this operation. The other operations provide context.
     pub is_told: bool,
 }
 
-/// An object of which it is not known.
+/// An object for which the checker reached no verdict.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Undecided {
-    /// The object, as JSON, where there are several.
+    /// The key of the object as JSON, if the history has several objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// What was lacking.
+    /// The limit that stopped the search.
     pub lacking: String,
-    /// Up to this line everything fits.
+    /// The object's history is consistent up to this line of the file.
     pub fits_to_line: u32,
-    /// The last line of it.
+    /// The last line of the file that concerns this object.
     pub last_line: u32,
-    /// Number of events, from the first one, of which all possibilities are known.
+    /// The number of events, counted from the first, that the search explored exhaustively.
     #[serde(default)]
     pub explored_events: u64,
-    /// Number of all events.
+    /// The total number of events for this object.
     #[serde(default)]
     pub events: u64,
-    /// What is proved of all of it, in sentences.
+    /// Properties that were verified for the object's whole history, one sentence each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub proved: Vec<String>,
-    /// What would have been needed, as far as that can be said.
+    /// Advice on the time or memory needed to reach a verdict, if available.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needed: Option<String>,
 }
 
-/// A level of consistency.
+/// The result for one consistency level.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LevelRow {
-    /// Its name.
+    /// The name of the consistency level.
     pub level: String,
-    /// Whether it holds: `valid`, `invalid` or `unknown`.
+    /// Whether the level holds: `valid`, `invalid` or `unknown`.
     pub verdict: Verdict,
-    /// Why not, or why it is not known.
+    /// The reason why the level is violated or undecided.
     pub why: String,
-    /// The steps to it.
+    /// A step-by-step explanation of the violation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<String>,
 }
 
-/// How stale reads are.
+/// Statistics on stale reads.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct StalenessFigures {
-    /// How many reads returned.
+    /// The number of completed reads.
     pub reads: u64,
-    /// How many of them found the newest write that had been acknowledged, or one at the same
-    /// time: what overlapping quorums of reads and writes promise.
+    /// The number of reads that returned the latest acknowledged write or a concurrent one, as
+    /// overlapping read and write quorums guarantee.
     #[serde(default)]
     pub quorum_visible_reads: u64,
-    /// How many of them found what had certainly been overwritten.
+    /// The number of reads that returned a value that had definitely been overwritten.
     pub stale_reads: u64,
-    /// How many found an older version than a read that had returned before.
+    /// The number of reads that returned an older version than a previously completed read.
     pub inversions: u64,
-    /// How many versions behind 99 of 100 reads are at most.
+    /// The 99th percentile of the number of versions by which a read was out of date.
     pub versions_p99: u64,
-    /// How many versions behind the worst read is.
+    /// The maximum number of versions by which a read was out of date.
     pub versions_max: u64,
-    /// How long since what 99 of 100 reads found was overwritten, at most.
+    /// The 99th percentile of the time since the returned value was overwritten, in milliseconds.
     pub behind_p99_ms: f64,
-    /// How long since what the worst read found was overwritten.
+    /// The maximum time since a returned value was overwritten, in milliseconds.
     pub behind_max_ms: f64,
 }
 
-/// How hard a history was.
+/// Statistics that show how thoroughly a history exercised the system.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Coverage {
-    /// How many operations were open at the same time as another one of the same object.
+    /// The number of operations that were concurrent with another operation on the same object.
     pub overlapping: u64,
-    /// How many operations were open at once, at most.
+    /// The maximum number of concurrent operations.
     pub most_open: u64,
-    /// How many reads could have found something that is out of date.
+    /// The number of reads that could have revealed a stale value.
     pub exposed_reads: u64,
-    /// How many operations there are whose end is not known.
+    /// The number of operations whose outcome is unknown.
     pub indeterminate: u64,
-    /// How many operations were open while a fault was active, if the history tells of faults.
+    /// The number of operations that overlapped a fault. Absent if the history records no faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub during_faults: Option<u64>,
 }

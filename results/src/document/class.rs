@@ -8,23 +8,23 @@ use serde::{Deserialize, Serialize};
 
 use super::grade::{GradeDocument, ItemResult};
 
-/// What `grade --all --format json` prints.
+/// The grades of all submissions, as printed by `grade --all --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ClassDocument {
     /// The name and version of this format.
     pub schema: String,
-    /// The suite's name.
+    /// The name of the suite.
     pub suite: String,
-    /// By name.
+    /// The submissions, sorted by name.
     pub submissions: Vec<Submission>,
 }
 
-/// One entry of the directory.
+/// One entry of the submissions directory.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Submission {
-    /// The name of its file or directory.
+    /// The name of the submission's file or directory.
     pub name: String,
-    /// Its grade; it has all items, also if nothing could be run.
+    /// The submission's grade. It lists every item, even if none could be run.
     pub grade: GradeDocument,
 }
 
@@ -72,7 +72,7 @@ impl ClassDocument {
             .filter(|one| one.grade.verdict == Verdict::Valid)
             .count();
         let (all, median) = (points.len(), points.get(points.len() / 2).unwrap_or(&0));
-        format!("{passed} of {all} submissions pass everything; the median is {median} points.")
+        format!("{passed} of {all} submissions passed every item. Median score: {median}.")
     }
 
     /// All causes, the most common first.
@@ -111,7 +111,7 @@ impl Submission {
         let mut items = self.grade.items.iter();
         let failed = items.find(|item| item.verdict != Verdict::Valid);
         failed.map_or_else(String::new, |item| match item.failed_run() {
-            Some(run) => format!("seed {}: {}", run.seed, run.cause()),
+            Some(run) => format!("seed {}: {}", crate::seed::display(&run.seed), run.cause()),
             None => item.note.clone(),
         })
     }

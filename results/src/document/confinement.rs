@@ -5,25 +5,25 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The sandbox that programs ran in. Earlier versions had none, and say nothing.
+/// The sandbox that the programs ran in. Documents from earlier versions omit these fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Confinement {
-    /// How much of the sandbox was in force.
+    /// The degree of isolation that the sandbox provided.
     pub sandbox: SandboxLevel,
-    /// What programs could still reach, in the words of `docs/concepts/sandbox.md`.
+    /// The resources that programs could still access, as named in `docs/concepts/sandbox.md`.
     pub sandbox_open: Vec<String>,
 }
 
-/// How much of the sandbox was in force.
+/// The degree of isolation that the sandbox provided.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SandboxLevel {
-    /// All of it.
+    /// All sandbox layers were active.
     Full,
-    /// What the machine allows.
+    /// Only the layers that this machine supports were active.
     Partial,
-    /// Nothing: programs had the rights of the user.
+    /// No sandbox. Programs ran with the user's permissions.
     #[default]
     None,
 }
@@ -37,7 +37,7 @@ impl fmt::Display for Confinement {
         })?;
         match self.sandbox_open.is_empty() {
             true => Ok(()),
-            false => write!(f, " (open: {})", self.sandbox_open.join(", ")),
+            false => write!(f, " (not isolated: {})", self.sandbox_open.join(", ")),
         }
     }
 }

@@ -5,78 +5,79 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What a run stood on besides its plan: `environment.json`.
+/// The environment of a run (machine, versions and program files), stored in `environment.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EnvironmentDocument {
     /// The name and version of this format.
     pub schema: String,
-    /// Splitbrain itself.
+    /// The Splitbrain build that performed the run.
     pub harness: Harness,
-    /// What gave the nodes their time: `real`, or the name and version of the virtual clock.
+    /// The clock that the nodes used: `real`, or the name and version of the virtual clock.
     pub time: String,
-    /// The kernel and its release.
+    /// The kernel name and release.
     pub kernel: String,
-    /// The processor.
+    /// The CPU of the machine.
     pub processor: Processor,
-    /// How many processors programs saw.
+    /// The number of CPUs visible to the programs.
     pub visible_cpus: u32,
-    /// What the process was allowed: its user, capabilities, seccomp filters, container.
+    /// The privileges of the process: its user, capabilities, seccomp filters and container.
     pub rights: Vec<String>,
-    /// Where Splitbrain was started: the paths in `bin` hold from there.
+    /// The working directory of Splitbrain. Paths in `bin` are relative to it.
     pub directory: String,
-    /// The files that the nodes were started from: the program, its interpreters, its arguments
-    /// that are files.
+    /// The files used to start the nodes: the program, its interpreters, and any arguments that are
+    /// files.
     pub program: Vec<ProgramFile>,
-    /// The environment variables that nodes were given, as far as they are the same for all.
+    /// The environment variables that were passed to every node.
     pub variables: BTreeMap<String, String>,
-    /// Where the nodes' directories were; absent in virtual time, where it is always the same.
+    /// The location of the nodes' working directories. Absent in virtual time, where it is fixed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nodes_dir: Option<String>,
-    /// A keyed hash of the command and its variables, by which `replay` knows its user's runs.
+    /// A keyed hash of the command and its environment variables. `replay` uses it to recognize
+    /// runs that the current user recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seal: Option<String>,
 }
 
-/// Splitbrain itself.
+/// A build of Splitbrain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Harness {
-    /// Its version.
+    /// The version number.
     pub version: String,
-    /// The hash of its executable; empty where it could not be read.
+    /// The hash of the executable, or an empty string if it could not be read.
     pub hash: String,
 }
 
-/// The processor.
+/// The CPU of a machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Processor {
-    /// As the kernel calls it.
+    /// The model name reported by the kernel.
     pub model: String,
-    /// Its features by which libraries choose between several versions of their code.
+    /// The CPU features that libraries use to select code paths.
     pub features: Vec<String>,
 }
 
-/// A file that nodes were started from.
+/// A file used to start the nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ProgramFile {
-    /// What it is to the program.
+    /// The role of the file in the command.
     pub role: FileRole,
-    /// Where it is.
+    /// The path of the file.
     pub path: String,
-    /// Its length.
+    /// The size of the file in bytes.
     pub bytes: u64,
-    /// The hash of its content; empty where it could not be read.
+    /// The hash of the file's contents, or an empty string if it could not be read.
     pub hash: String,
 }
 
-/// What a file is to the program.
+/// The role of a file in the command that starts a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum FileRole {
-    /// What was given as `--bin`.
+    /// The file passed to `--bin`.
     Program,
-    /// What runs it.
+    /// An interpreter that runs the program.
     Interpreter,
-    /// An argument that is a file.
+    /// A file passed as an argument.
     Argument,
 }
 
@@ -122,7 +123,7 @@ impl EnvironmentDocument {
         let facts = [
             ("the clock", &self.time, &now.time),
             ("the kernel", &self.kernel, &now.kernel),
-            ("the processor", &self.processor.model, &now.processor.model),
+            ("the CPU", &self.processor.model, &now.processor.model),
         ];
         for (what, was, is) in facts {
             if was != is {
@@ -130,16 +131,16 @@ impl EnvironmentDocument {
             }
         }
         let (was, is) = (&self.processor.features, &now.processor.features);
-        changes.extend(set_changes("the processor now has", is, was));
-        changes.extend(set_changes("the processor no longer has", was, is));
+        changes.extend(set_changes("the CPU now supports", is, was));
+        changes.extend(set_changes("the CPU no longer supports", was, is));
         if self.visible_cpus != now.visible_cpus {
             let (was, is) = (self.visible_cpus, now.visible_cpus);
-            let what = "the number of processors that programs see";
+            let what = "the number of visible CPUs";
             changes.push(changed(what, &was.to_string(), &is.to_string()));
         }
         if self.rights != now.rights {
             let (was, is) = (self.rights.join(", "), now.rights.join(", "));
-            changes.push(changed("what this process may do", &was, &is));
+            changes.push(changed("the process privileges", &was, &is));
         }
         changes
     }
@@ -161,7 +162,7 @@ impl ProgramFile {
 }
 
 fn changed(what: &str, was: &str, is: &str) -> String {
-    format!("{what} changed: it was {was} and is now {is}")
+    format!("{what} changed from {was} to {is}")
 }
 
 /// The first 12 digits of a hash.
@@ -188,14 +189,14 @@ fn file_changes(was: &[ProgramFile], is: &[ProgramFile]) -> Vec<String> {
                     b.shown()
                 )),
                 (Some(a), Some(b)) if a.hash != b.hash => Some(format!(
-                    "the {word} is another file: it was {} {} and is now {} {}",
+                    "the {word} changed from {} {} to {} {}",
                     a.path,
                     a.shown(),
                     b.path,
                     b.shown()
                 )),
-                (Some(a), None) => Some(format!("the {word} {} is gone", a.path)),
-                (None, Some(b)) => Some(format!("the {word} {} is new", b.path)),
+                (Some(a), None) => Some(format!("the {word} {} is no longer used", a.path)),
+                (None, Some(b)) => Some(format!("the {word} {} was added", b.path)),
                 _ => None,
             });
         }
@@ -213,8 +214,8 @@ fn variable_changes(was: &BTreeMap<String, String>, is: &BTreeMap<String, String
             &format!("`{a}`"),
             &format!("`{b}`"),
         )),
-        (Some(_), None) => Some(format!("the variable {name} is gone")),
-        (None, Some(b)) => Some(format!("the variable {name} is new: `{b}`")),
+        (Some(_), None) => Some(format!("the variable {name} is no longer set")),
+        (None, Some(b)) => Some(format!("the variable {name} is now set to `{b}`")),
         _ => None,
     };
     names.into_iter().filter_map(change).collect()

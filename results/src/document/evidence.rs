@@ -4,28 +4,28 @@ use checker::EventKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What the anomalies of a verdict refer to, quoted.
+/// The operations and messages that the anomalies of a run refer to.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Evidence {
-    /// Operations, in the order in which they began.
+    /// The operations, in order of invocation.
     #[serde(default)]
     pub ops: Vec<QuotedOp>,
-    /// Messages, by id.
+    /// The messages, sorted by id.
     #[serde(default)]
     pub messages: Vec<QuotedMessage>,
-    /// The stderr of a node at the moment of the first anomaly.
+    /// A node's stderr output at the time of the first anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stderr: Option<StderrExcerpt>,
 }
 
-/// Lines that a node wrote to stderr at one moment of a run.
+/// Lines that a node wrote to stderr at a given time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StderrExcerpt {
-    /// The node's id.
+    /// The node id.
     pub node: String,
-    /// The moment, in nanoseconds since the run began.
+    /// The time in nanoseconds since the start of the run.
     pub time: u64,
-    /// The lines, without those that only log a message.
+    /// The lines of output, excluding those that only log a sent or received message.
     pub lines: Vec<String>,
 }
 
@@ -49,77 +49,78 @@ impl Evidence {
     }
 }
 
-/// One operation, quoted from the history. Values are JSON texts, shortened.
+/// An operation from the history. Values are JSON strings and may be truncated.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QuotedOp {
-    /// The index of its invocation.
+    /// The 0-based index of the invocation in the history. Reports call the operation `op N`, where
+    /// N is this index plus 1.
     pub index: u64,
-    /// When it began, in nanoseconds since the run began.
+    /// The time of the invocation, in nanoseconds since the start of the run.
     pub time: u64,
-    /// The logical process.
+    /// The logical process that invoked the operation.
     pub process: u64,
-    /// The node that was asked.
+    /// The node that the request was sent to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// What kind of operation.
+    /// The function, such as `read` or `write`.
     pub f: String,
-    /// The object concerned.
+    /// The key that the operation applies to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The argument.
+    /// The argument of the operation.
     pub value: String,
     /// The id of the request message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<u64>,
-    /// Whether it belongs to the final phase.
+    /// Whether the operation belongs to the final phase of the run.
     #[serde(default, rename = "final", skip_serializing_if = "std::ops::Not::not")]
     pub is_final: bool,
-    /// How it ended, if the record reaches that far.
+    /// The completion of the operation, if one was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<QuotedEnd>,
 }
 
-/// How an operation ended.
+/// The completion of an operation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QuotedEnd {
-    /// When, in nanoseconds since the run began.
+    /// The time of the completion, in nanoseconds since the start of the run.
     pub time: u64,
-    /// `ok`, `fail` or `info`.
+    /// The outcome: `ok`, `fail` or `info` (indeterminate).
     #[serde(rename = "type")]
     pub kind: EventKind,
-    /// The answer.
+    /// The returned value.
     pub value: String,
-    /// The id of the reply message.
+    /// The id of the response message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<u64>,
-    /// Why it is not `ok`, in words.
+    /// A description of the error, if the outcome is not `ok`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 
-/// One message, quoted from the journal.
+/// A message from the journal.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QuotedMessage {
-    /// Its number in the run.
+    /// The id of the message, unique within the run.
     pub id: u64,
-    /// Who sent it.
+    /// The sender.
     pub src: String,
-    /// Who should receive it.
+    /// The recipient.
     pub dest: String,
-    /// Its body as it was sent, shortened.
+    /// The body as sent, possibly truncated.
     pub body: String,
-    /// What happened to it, in order.
+    /// The journal events for this message, in order.
     pub steps: Vec<QuotedStep>,
 }
 
-/// One step of a message.
+/// A journal event for a message.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QuotedStep {
-    /// When, in nanoseconds since the run began.
+    /// The time of the event, in nanoseconds since the start of the run.
     pub time: u64,
-    /// `send`, `deliver` or `drop`.
+    /// The type of event: `send`, `deliver` or `drop`.
     pub event: String,
-    /// Why it was dropped, or what happened to it on the way.
+    /// The reason for a drop, or a note on how the message was affected in transit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
 }

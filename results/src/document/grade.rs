@@ -6,39 +6,39 @@ use serde::{Deserialize, Serialize};
 
 use super::VerdictDocument;
 
-/// The result of a suite: what `grade --format json` prints.
+/// The result of running a suite, as printed by `grade --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GradeDocument {
     /// The name and version of this format.
     pub schema: String,
-    /// The suite's name.
+    /// The name of the suite.
     pub suite: String,
-    /// The suite's title.
+    /// The title of the suite.
     #[serde(default)]
     pub title: String,
     /// The program that was graded, and its arguments.
     #[serde(default)]
     pub bin: Vec<String>,
-    /// The points reached.
+    /// The points earned.
     pub points: u32,
-    /// The points that can be reached.
+    /// The maximum number of points.
     pub max_points: u32,
-    /// All items together.
+    /// The combined verdict of all items.
     pub verdict: Verdict,
-    /// The command that does this again.
+    /// The command that repeats this grading.
     #[serde(default)]
     pub replay: String,
-    /// The sandbox that programs ran in.
+    /// The sandbox that the programs ran in.
     #[serde(flatten)]
     pub confinement: super::Confinement,
-    /// Whether it was stopped before its end (Ctrl-C, SIGTERM).
+    /// Whether grading was interrupted by Ctrl-C or SIGTERM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
-    /// The run that showed that the program cannot take part at all, where it did; then no item was
+    /// The run that showed that the program fails to start, if it does. In that case, no items were
     /// run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<Box<VerdictDocument>>,
-    /// What each item gave; those that were not run are `unknown`, without points.
+    /// The result of each item. Items that were not run are `unknown` and earn no points.
     pub items: Vec<ItemResult>,
 }
 
@@ -66,47 +66,48 @@ impl GradeDocument {
     }
 }
 
-/// What one item of a suite gave.
+/// The result of one suite item.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ItemResult {
-    /// The item's id.
+    /// The item id.
     pub id: String,
-    /// What is tested, in a few words.
+    /// A short description of the item.
     #[serde(default)]
     pub title: String,
-    /// Whether it holds.
+    /// The verdict for this item.
     pub verdict: Verdict,
-    /// The points reached.
+    /// The points earned.
     pub points: u32,
-    /// The points that can be reached.
+    /// The maximum number of points.
     pub max_points: u32,
-    /// Whether passing says little, because the item expects little.
+    /// Whether the item checks so little that passing it is weak evidence of correctness.
     pub weak: bool,
-    /// How long it took, in seconds.
+    /// The time taken, in seconds.
     #[serde(default)]
     pub time_s: f64,
-    /// One sentence: why it failed, or what to know although it passed.
+    /// The reason for a failure, or a warning about an item that passed.
     #[serde(default)]
     pub note: String,
-    /// By what it failed, in a word or two. Items that failed by the same have the same here.
+    /// A short label for the cause of the failure. Items that failed for the same reason have the
+    /// same label.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,
-    /// What a transcript expected and did not get, for programs.
+    /// The expected transcript lines that did not match, in machine-readable form.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mismatches: Vec<Mismatch>,
-    /// The same for people: lines of at most 80 columns that are printed as they are.
+    /// The mismatches formatted for display, as lines of at most 80 columns.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
-    /// The last lines of the program's stderr, where a transcript failed.
+    /// The last lines of the program's stderr, if a transcript failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stderr_tail: Vec<String>,
-    /// When Gradescope shows it to students, if the suite says so.
+    /// The Gradescope visibility of the item, if the suite sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub visibility: Option<String>,
-    /// The items of a suite in a suite.
+    /// The items of a nested suite.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub items: Vec<ItemResult>,
-    /// The runs behind it.
+    /// The runs performed for this item.
     pub runs: Vec<VerdictDocument>,
 }
 
@@ -164,14 +165,14 @@ impl ItemResult {
     }
 }
 
-/// A line that a transcript expected, and what was there instead.
+/// An expected transcript line that the program's output did not match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Mismatch {
-    /// The line expected.
+    /// The expected line.
     pub expected: String,
-    /// The nearest line of the output, if there was any.
+    /// The closest line of the actual output, if any.
     pub actual: Option<String>,
-    /// What differs, in words.
+    /// A description of the difference.
     #[serde(default)]
     pub what: String,
 }

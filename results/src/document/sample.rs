@@ -14,17 +14,17 @@ pub(crate) fn invalid() -> VerdictDocument {
         nodes: vec!["n2".to_owned(), "n0".to_owned()],
         ..Anomaly::new(
             "lost-add",
-            "n2 acknowledged an add of 3, but the last read on n0 is 14 although 17 were \
-             acknowledged: the add of 3 is missing.",
+            "Lost updates: n0's final read (op 41) returned 14, expected 17 (the sum of \
+             acknowledged adds).",
         )
     };
     let checks = vec![
-        CheckResult::valid("protocol", "every message was well formed"),
+        CheckResult::valid("protocol", "All messages were well formed."),
         CheckResult::from_anomalies("counter", vec![anomaly], "")
             .with_figure("acknowledged", 17)
             .with_figure("final_reads", json!([14, 17, 17])),
-        CheckResult::valid("crash", "no node ended by itself"),
-        CheckResult::unknown("limits", "too few operations to say"),
+        CheckResult::valid("crash", "No crashes."),
+        CheckResult::unknown("limits", "Too few operations to check."),
     ];
     VerdictDocument {
         schema: VerdictDocument::SCHEMA.to_owned(),
@@ -36,7 +36,7 @@ pub(crate) fn invalid() -> VerdictDocument {
         time_mode: TimeMode::Real,
         level: Level::Real,
         confinement: Default::default(),
-        level_why: vec!["real time was asked for".to_owned()],
+        level_why: vec!["requested with --time real".to_owned()],
         remarks: Vec::new(),
         replayable: false,
         journal_hash: format!("blake3:{}", "0123456789abcdef".repeat(4)),
@@ -56,8 +56,8 @@ pub(crate) fn invalid() -> VerdictDocument {
 /// A run in which everything passed.
 pub(crate) fn valid() -> VerdictDocument {
     let checks = vec![
-        CheckResult::valid("protocol", "every message was well formed"),
-        CheckResult::valid("counter", "every final read is the sum of what was added"),
+        CheckResult::valid("protocol", "All messages were well formed."),
+        CheckResult::valid("counter", "Every final read returned the sum of all adds."),
     ];
     let mut nodes = nodes();
     for node in &mut nodes {
@@ -101,7 +101,7 @@ pub(crate) fn cluster() -> VerdictDocument {
         summary: VerdictDocument::summarize(&checks),
         workload: "static-files".to_owned(),
         bin: vec!["work".to_owned()],
-        level_why: vec!["programs that talk over TCP run by the machine's clock".to_owned()],
+        level_why: vec!["clusters do not support virtual time".to_owned()],
         replay: "splitbrain cluster runs/static-files/20261121T031745-0x2a/scenario.toml --dir \
                  work --seed 0x2a"
             .to_owned(),
@@ -268,7 +268,7 @@ pub(crate) fn grade() -> GradeDocument {
     };
     let failed = ItemResult {
         time_s: 5.002,
-        note: "the answer to kv_read is not the one expected".to_owned(),
+        note: "Unexpected response to kv_read.".to_owned(),
         mismatches: vec![Mismatch {
             expected: r#"{"src": "n1", "dest": "c1", "body": {"type": "error", "code": 20, "text": "Key not found", "in_reply_to": 2}}"#.to_owned(),
             actual: Some(r#"{"src": "n1", "dest": "c1", "body": {"type": "kv_read_ok", "value": null, "in_reply_to": 2}}"#.to_owned()),

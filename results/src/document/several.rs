@@ -6,16 +6,16 @@ use serde::{Deserialize, Serialize};
 
 use super::VerdictDocument;
 
-/// Several runs: what `test --test-count N --format json` prints.
+/// The results of several runs, as printed by `test --test-count N --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TestsDocument {
     /// The name and version of this format.
     pub schema: String,
-    /// All runs together.
+    /// The combined verdict of all runs.
     pub verdict: Verdict,
-    /// The seeds of the runs that were not valid, as they are given to `--seed`.
+    /// The seeds of the runs that did not pass, in the format that `--seed` accepts.
     pub failed: Vec<String>,
-    /// The runs, in the order in which they were done.
+    /// The runs, in order of execution.
     pub runs: Vec<VerdictDocument>,
 }
 

@@ -6,42 +6,43 @@ use checker::run::{LatencyMs, MessageCounts, OpCounts};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The measurements of a run.
+/// The statistics of a run.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Stats {
-    /// All operations of clients.
+    /// The counts of all client operations.
     pub ops: OpCounts,
-    /// The same for each kind of operation.
+    /// The operation counts for each function.
     pub by_f: BTreeMap<String, OpCounts>,
-    /// How many operations were open while a fault was active.
+    /// The number of operations that overlapped a fault.
     #[serde(default)]
     pub during_faults: u64,
-    /// Messages on the network.
+    /// The counts of network messages.
     pub messages: MessageCounts,
-    /// What was seen on the links of a cluster; null where nodes speak through the harness.
+    /// The traffic on the links of a cluster. Null for nodes that communicate over stdin and
+    /// stdout.
     #[serde(default)]
     pub links: Option<LinkCounts>,
-    /// How long operations took that ended with `ok`.
+    /// The latency of successful (`ok`) operations, in milliseconds.
     pub latency_ms: LatencyMs,
-    /// How long the run lasted by its own clock; null in real time.
+    /// The duration of the run in seconds of virtual time. Null for a run in real time.
     pub virtual_s: Option<f64>,
-    /// How long the run lasted.
+    /// The wall-clock duration of the run, in seconds.
     pub wall_s: f64,
 }
 
-/// What was seen on the links between the programs of a cluster.
+/// The traffic on the links between the programs of a cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LinkCounts {
-    /// Connections that were opened.
+    /// The number of connections opened.
     pub connections: u64,
-    /// Those that did not end as both sides wanted.
+    /// The number of connections that did not close normally.
     pub broken: u64,
-    /// HTTP requests that were sent.
+    /// The number of HTTP requests sent.
     pub requests: u64,
-    /// HTTP answers that were sent.
+    /// The number of HTTP responses sent.
     pub answers: u64,
-    /// Requests and answers that did not arrive.
+    /// The number of requests and responses that were not delivered.
     pub lost: u64,
-    /// Bytes that arrived, in both directions.
+    /// The number of bytes delivered, in both directions.
     pub bytes: u64,
 }

@@ -8,65 +8,65 @@ use serde_json::Value;
 
 use super::{Evidence, Stats};
 
-/// The verdict of one run: `verdict.json`, and what `--format json` prints.
+/// The result of one run, as stored in `verdict.json` and printed by `--format json`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct VerdictDocument {
     /// The name and version of this format.
     pub schema: String,
-    /// All checks together.
+    /// The combined verdict of all checks.
     pub verdict: Verdict,
-    /// The verdict in one sentence.
+    /// A short summary of the result.
     #[serde(default)]
     pub summary: String,
-    /// Which workload.
+    /// The name of the workload or scenario.
     pub workload: String,
     /// The program that was tested, and its arguments.
     pub bin: Vec<String>,
-    /// The seed, as it is given to `--seed`.
+    /// The seed, in the format that `--seed` accepts.
     pub seed: String,
-    /// Which clock the run had.
+    /// The clock that the run used.
     pub time_mode: TimeMode,
-    /// How far the run can be trusted to repeat.
+    /// The determinism of the run.
     #[serde(default)]
     pub level: Level,
-    /// Why the level is not higher.
+    /// The reasons why the run is not fully deterministic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub level_why: Vec<String>,
-    /// What else was noticed about how the programs ran.
+    /// Other diagnostics about how the programs ran.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
-    /// The sandbox that programs ran in.
+    /// The sandbox that the programs ran in.
     #[serde(flatten)]
     pub confinement: super::Confinement,
-    /// Whether a replay must give the same journal.
+    /// Whether a replay is expected to produce an identical journal.
     pub replayable: bool,
     /// The hash of the uncompressed journal: `blake3:...`.
     pub journal_hash: String,
-    /// The command that does this run again.
+    /// The command that repeats this run.
     pub replay: String,
     /// The options of the run.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     #[schemars(with = "Option<std::collections::BTreeMap<String, Value>>")]
     pub options: Value,
-    /// What each check decided.
+    /// The result of each check.
     pub checks: Vec<CheckResult>,
-    /// What was counted and measured.
+    /// The statistics of the run.
     pub stats: Stats,
-    /// What became of the nodes.
+    /// The final state of each node.
     pub nodes: Vec<NodeReport>,
     /// The operations and messages that anomalies refer to.
     #[serde(default, skip_serializing_if = "Evidence::is_empty")]
     pub evidence: Evidence,
-    /// Whether the run was stopped before its end (Ctrl-C, SIGTERM).
+    /// Whether the run was interrupted by Ctrl-C or SIGTERM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
-    /// The limit of time that ended the run before its end, if one did.
+    /// The time limit that stopped the run early, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
-    /// What went wrong in the harness itself, if something did.
+    /// An error in the harness itself, if one occurred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// Where the record is.
+    /// The path of the run directory.
     pub run_dir: String,
 }
 
@@ -121,35 +121,36 @@ impl VerdictDocument {
         match (Self::at_fault(checks), checks.len()) {
             (Some(check), _) => check.summary.clone(),
             (None, 0) => "nothing was checked".to_owned(),
-            (None, 1) => "the only check passed".to_owned(),
+            (None, 1) => "1 check passed".to_owned(),
+            (None, 2) => "both checks passed".to_owned(),
             (None, n) => format!("all {n} checks passed"),
         }
     }
 }
 
-/// Which clock a run had.
+/// The clock that a run used.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TimeMode {
-    /// The machine's.
+    /// The machine's wall clock.
     #[default]
     Real,
-    /// One of its own, which stands still while nodes compute.
+    /// A simulated clock that skips idle time.
     Virtual,
 }
 
-/// How far a run can be trusted to repeat.
+/// The determinism of a run.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
-    /// Not at all: it ran by the machine's clock.
+    /// The run used real time and is not deterministic.
     #[default]
     Real,
-    /// Time was simulated and the order of threads seeded, but something may differ.
+    /// Time was simulated and thread scheduling was seeded, but a replay may still differ.
     Virtual,
-    /// The same seed gives the same bytes.
+    /// The run is deterministic: the same seed produces an identical journal.
     Exact,
 }
 
@@ -165,31 +166,32 @@ impl Level {
     }
 }
 
-/// What became of one node.
+/// The final state of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeReport {
-    /// The node's id.
+    /// The node id.
     pub id: String,
-    /// How it ended by itself; null if it was still running when the run ended.
+    /// The exit status if the node exited on its own. Null if it was still running at the end of
+    /// the run.
     pub exit: Option<NodeExit>,
-    /// How often its process was started.
+    /// The number of times that the node's process was started.
     #[serde(default)]
     pub starts: u32,
-    /// Where its stderr is, relative to the run directory.
+    /// The path of the node's stderr log, relative to the run directory.
     pub stderr: String,
-    /// Whether its stderr was longer than what was kept.
+    /// Whether the stderr log was truncated.
     pub stderr_truncated: bool,
-    /// The last lines of its stderr.
+    /// The last lines of the node's stderr.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stderr_tail: Vec<String>,
 }
 
-/// How a process ended.
+/// The exit status of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeExit {
-    /// The code that it exited with.
+    /// The exit code, if the process exited.
     pub code: Option<i32>,
-    /// The signal that ended it.
+    /// The signal that terminated the process, if any.
     pub signal: Option<i32>,
 }
 
@@ -197,8 +199,8 @@ impl std::fmt::Display for NodeExit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match (self.code, self.signal) {
             (Some(code), _) => write!(f, "exited with code {code}"),
-            (None, Some(signal)) => write!(f, "ended by signal {signal}"),
-            (None, None) => f.write_str("ended"),
+            (None, Some(signal)) => write!(f, "exited on signal {signal}"),
+            (None, None) => f.write_str("exited"),
         }
     }
 }
@@ -226,7 +228,7 @@ mod tests {
         );
         assert_eq!(
             VerdictDocument::summarize(&[valid.clone(), valid]),
-            "all 2 checks passed"
+            "both checks passed"
         );
     }
 

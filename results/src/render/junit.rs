@@ -107,7 +107,9 @@ fn item_case(item: &ItemResult, grade: &GradeDocument) -> TestCase {
         let report = failure_report(run, STYLE);
         text = format!(
             "{}\n\n{report}\nseed {}\n{}\n",
-            item.note, run.seed, run.replay
+            item.note,
+            crate::seed::display(&run.seed),
+            run.replay
         );
         kind = first_kind_of(run);
     }

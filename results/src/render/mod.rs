@@ -9,6 +9,7 @@ mod style;
 mod table;
 mod text;
 mod timeline;
+mod wrap;
 
 pub use export::{Case, Report, without_commands};
 pub use json::to_json;

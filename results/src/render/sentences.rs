@@ -4,23 +4,26 @@ use checker::levels::Level;
 use checker::{Verdict, listed};
 
 use super::text::counted;
-use crate::document::CheckDocument;
 use crate::document::check::{LevelRow, StalenessFigures, Undecided, Violation};
+use crate::document::{CheckDocument, CheckedOp};
 use crate::quote::shorten;
 
 /// Maximum length of a sentence in characters: it may quote untrusted text.
 const MAX_SENTENCE: usize = 600;
 /// Maximum number of steps shown per violation.
 const MAX_STEPS: usize = 16;
+/// Maximum length of an operation in characters.
+const MAX_OPERATION: usize = 160;
+
+/// The column titles of the table of consistency levels.
+pub(super) const LEVEL_COLUMNS: [&str; 3] = ["consistency level", "result", "details"];
 
 /// The headline, and whether it is the summary of all. An error in the file or the only violation
 /// takes precedence.
 pub(super) fn finding(check: &CheckDocument) -> (String, bool) {
     match (&check.broken_off, &check.violations[..]) {
         (Some(error), []) => (clipped(error), false),
-        (_, [only]) if check.objects == 1 => {
-            (format!("{}{}", about(only), clipped(&only.summary)), false)
-        }
+        (_, [only]) if check.objects == 1 => (located(only), false),
         _ => (check.summary.clone(), true),
     }
 }
@@ -31,7 +34,8 @@ pub(super) fn steps(violation: &Violation) -> Vec<String> {
     let mut steps: Vec<String> = steps.map(|step| clipped(step)).collect();
     let more = violation.steps.len().saturating_sub(MAX_STEPS);
     if more > 0 {
-        steps.push(format!("{more} more in the JSON document."));
+        let more = counted(more as u64, "more step");
+        steps.push(format!("Use --format json to see {more}."));
     }
     steps
 }
@@ -44,44 +48,64 @@ pub(super) fn clipped(sentence: &str) -> String {
 /// Maximum length of a key in characters.
 const MAX_KEY: usize = 60;
 
-/// ` of "x"`, if the object has a key.
+/// Names an object: `key "x"` or `element 7`.
+fn object_name(key: &str) -> String {
+    let noun = if key.starts_with("element ") {
+        ""
+    } else {
+        "key "
+    };
+    format!("{noun}{}", shorten(key, MAX_KEY))
+}
+
+/// ` on key "x"`, if the object has a key.
 pub(super) fn of_key(key: Option<&String>) -> String {
-    key.map_or_else(String::new, |key| format!(" of {}", shorten(key, MAX_KEY)))
+    key.map_or_else(String::new, |key| format!(" on {}", object_name(key)))
 }
 
-/// `About "x": `, if the object has a key.
-fn about(violation: &Violation) -> String {
-    let about = |key: &String| format!("About {}: ", shorten(key, MAX_KEY));
-    violation.key.as_ref().map_or_else(String::new, about)
+/// Returns the summary of a violation, followed by its object unless the summary names it.
+pub(super) fn located(violation: &Violation) -> String {
+    let summary = clipped(&violation.summary);
+    match violation.key.as_deref().map(object_name) {
+        Some(name) if !summary.contains(&name) => format!("{summary} ({name})"),
+        _ => summary,
+    }
 }
 
-/// The commands that explain the causes of these kinds of violations.
-pub(super) fn causes(violations: &[Violation]) -> Option<String> {
+/// Describes an operation for a table or tooltip, with its outcome unless it succeeded.
+pub(super) fn operation(op: &CheckedOp) -> String {
+    let outcome = match op.end_line {
+        None => " (indeterminate)",
+        Some(_) if op.has_failed => " (failed)",
+        Some(_) => "",
+    };
+    shorten(&op.op, MAX_OPERATION) + outcome
+}
+
+/// Returns one `explain` command for each kind of violation.
+pub(super) fn explain_commands(violations: &[Violation]) -> Vec<String> {
     let mut kinds: Vec<&str> = violations.iter().map(|found| found.kind.as_str()).collect();
     kinds.sort_unstable();
     kinds.dedup();
     let commands = kinds
         .iter()
-        .map(|kind| format!("`splitbrain explain {kind}`"));
-    let commands: Vec<String> = commands.collect();
-    // One command per line, so that none is wrapped and all can be copied.
-    let below = format!("\n{:14}", "");
-    (!commands.is_empty()).then(|| format!("Usual causes: {}", commands.join(&below)))
+        .map(|kind| format!("splitbrain explain {kind}"));
+    commands.collect()
 }
 
 /// The strongest consistency levels that hold for a history that is not linearizable.
 pub(super) fn strongest(check: &CheckDocument) -> String {
     let meaning = |word: &str| Level::of(word).map_or("", Level::meaning);
     match &check.strongest[..] {
-        [] => "No weaker promise is known to hold either.".to_owned(),
+        [] => "No weaker consistency level could be confirmed.".to_owned(),
         [only] => format!(
-            "The strongest promise that holds is {only}: {}.",
+            "The strongest consistency level that holds is {only}: {}.",
             meaning(only)
         ),
         [first, others @ ..] => {
             let mut all = vec![format!("{first} ({})", meaning(first))];
             all.extend_from_slice(others);
-            format!("Of the weaker promises these hold: {}.", listed(&all))
+            format!("These weaker consistency levels hold: {}.", listed(&all))
         }
     }
 }
@@ -93,7 +117,7 @@ pub(super) fn level_rows(check: &CheckDocument) -> impl Iterator<Item = (&LevelR
         let is_same = above.is_some_and(|above| above.why == row.why);
         let why = match row.verdict {
             Verdict::Valid => Level::of(&row.level).map_or("", Level::meaning).to_owned(),
-            _ if is_same => "the same".to_owned(),
+            _ if is_same => "same as above".to_owned(),
             _ => clipped(&row.why),
         };
         (row, why)
@@ -103,7 +127,7 @@ pub(super) fn level_rows(check: &CheckDocument) -> impl Iterator<Item = (&LevelR
 /// What was proved of an undecided object, and what a decision would need.
 pub(super) fn undecided(undecided: &Undecided) -> String {
     let text = format!(
-        "Not decided{}: {}. Up to line {} of {} everything fits.",
+        "Inconclusive{}: {}. The history is consistent up to line {} of {}.",
         of_key(undecided.key.as_ref()),
         undecided.lacking,
         undecided.fits_to_line,
@@ -117,48 +141,55 @@ pub(super) fn undecided(undecided: &Undecided) -> String {
 pub(super) fn coverage(check: &CheckDocument) -> String {
     let coverage = check.coverage;
     let faults = coverage.during_faults.map(|count| match count {
-        0 => "; none met a fault".to_owned(),
-        count => format!("; {count} may have met a fault"),
+        0 => " No operation overlapped a fault.".to_owned(),
+        count => format!(
+            " {} may have overlapped a fault.",
+            counted(count, "operation")
+        ),
     });
     let faults = faults.unwrap_or_default();
     if coverage.overlapping == 0 {
-        return format!("No two operations overlapped: a history like this shows little{faults}.");
+        return format!(
+            "No operations were concurrent, so this history is unlikely to reveal \
+            bugs.{faults}"
+        );
     }
     format!(
-        "{} of {} overlapped another one, up to {} at once; {} could have been out of date; {} \
-         of unknown end{faults}.",
+        "Coverage: {} of {} operations were concurrent (up to {} at once), {} could have revealed \
+         a stale value, and {} had an unknown outcome.{faults}",
         coverage.overlapping,
-        counted(check.judged, "operation"),
+        check.judged,
         coverage.most_open,
         counted(coverage.exposed_reads, "read"),
-        coverage.indeterminate
+        counted(coverage.indeterminate, "operation"),
     )
 }
 
 /// Staleness of reads.
 pub(super) fn staleness(stale: &StalenessFigures) -> String {
     let seen = format!(
-        "Quorum visibility: {} of {} found the newest acknowledged write, or one at the same time.",
-        stale.quorum_visible_reads,
-        counted(stale.reads, "read"),
+        "Quorum visibility: {} of {} reads returned the latest acknowledged write or a concurrent \
+         one.",
+        stale.quorum_visible_reads, stale.reads,
     );
     let others = match (stale.stale_reads, counted(stale.versions_max, "version")) {
         (0, _) => String::new(),
         // Times are optional in a history.
         (_, versions) if stale.behind_max_ms == 0.0 => {
-            let nearly_all = stale.versions_p99;
-            format!(" The others are at most {versions} behind (99 of 100 reads: {nearly_all}).")
+            let nearly_all = counted(stale.versions_p99, "version");
+            format!(" Stale reads were at most {versions} behind (p99: {nearly_all}).")
         }
         (_, versions) => format!(
-            " The others are at most {versions} behind, by at most {:.1} ms (99 of 100 reads: {}, \
-             {:.1} ms).",
-            stale.behind_max_ms, stale.versions_p99, stale.behind_p99_ms,
+            " Stale reads were at most {versions} and {:.1} ms behind (p99: {} and {:.1} ms).",
+            stale.behind_max_ms,
+            counted(stale.versions_p99, "version"),
+            stale.behind_p99_ms,
         ),
     };
     let inversions = match stale.inversions {
         0 => String::new(),
         count => format!(
-            " {} found less than an earlier one.",
+            " {} returned an older version than an earlier read.",
             counted(count, "read")
         ),
     };

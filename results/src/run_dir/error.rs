@@ -10,8 +10,8 @@ use crate::Exit;
 pub enum RunDirError {
     /// The directory holds other files than those of a run.
     #[error(
-        "{} is not empty and not the directory of an earlier run: nothing was changed. Choose \
-         another name, or empty it",
+        "refusing to overwrite {}: it is not empty and is not a run directory. Empty it or choose \
+         another directory",
         path.display()
     )]
     Occupied {
@@ -20,7 +20,7 @@ pub enum RunDirError {
     },
     /// Another run is writing to the directory.
     #[error(
-        "another run is writing {}: nothing was changed. Choose another name, or wait for its end",
+        "another run is writing to {}. Choose another directory, or wait for that run to finish",
         path.display()
     )]
     InUse {
@@ -52,7 +52,7 @@ pub enum RunDirError {
         source: io::Error,
     },
     /// A file cannot be parsed.
-    #[error("{} is damaged: {source}", path.display())]
+    #[error("{} is corrupt: {source}", path.display())]
     Parse {
         /// The file.
         path: PathBuf,
@@ -61,8 +61,8 @@ pub enum RunDirError {
     },
     /// The hash of the journal is not the one in the verdict.
     #[error(
-        "{} was changed or cut off after the run: its hash is not the one in verdict.json, so \
-         nothing can be compared with it",
+        "{} was modified or truncated after the run: its hash does not match verdict.json, so it \
+         cannot be used for comparison",
         path.display()
     )]
     Changed {
@@ -70,15 +70,19 @@ pub enum RunDirError {
         path: PathBuf,
     },
     /// The directory holds no result of any kind.
-    #[error("{} has no result of a run, a grading or a campaign. `splitbrain list runs` shows the runs there are", path.display())]
+    #[error(
+        "no run, grade or campaign results found in {}. Use `splitbrain list runs` to see the \
+         recorded runs",
+        path.display()
+    )]
     NoResult {
         /// The directory.
         path: PathBuf,
     },
     /// The directory holds no run.
     #[error(
-        "{} is not the directory of a run: it has no plan.json. `splitbrain list runs` shows the \
-         runs there are",
+        "{} is not a run directory: it has no plan.json. Use `splitbrain list runs` to see the \
+         recorded runs",
         path.display()
     )]
     NoRun {

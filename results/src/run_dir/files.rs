@@ -41,7 +41,7 @@ pub fn open_regular(path: &Path, max_bytes: u64) -> io::Result<File> {
         Err(_) if path.is_symlink() => "it is a symbolic link".to_owned(),
         Err(error) => return Err(error),
         Ok(file) => match file.metadata()? {
-            found if !found.is_file() => "it is no ordinary file".to_owned(),
+            found if !found.is_file() => "it is not a regular file".to_owned(),
             found if found.len() > max_bytes => format!("it is larger than {max_bytes} bytes"),
             _ => return Ok(file),
         },

@@ -142,7 +142,10 @@ impl Read for Unpacked {
         match is_bomb {
             true => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
-                format!("its {} bytes unpack to gigabytes", self.packed_bytes),
+                format!(
+                    "its {} bytes decompress to an implausibly large size",
+                    self.packed_bytes
+                ),
             )),
             false => Ok(read),
         }
@@ -175,7 +178,7 @@ impl JournalReader {
         let mut bounded = (&mut self.lines).take(MAX_LINE_BYTES);
         match bounded.read_until(b'\n', &mut self.line) {
             Ok(_) if bounded.limit() == 0 => {
-                let what = format!("a line of it is longer than {MAX_LINE_BYTES} bytes");
+                let what = format!("it contains a line longer than {MAX_LINE_BYTES} bytes");
                 let error = io::Error::new(io::ErrorKind::InvalidData, what);
                 return Err(RunDirError::read(&self.path)(error));
             }

@@ -166,6 +166,8 @@ fn quoted_error(error: &OpError) -> String {
     };
     let text = if error.text.is_empty() {
         name
+    } else if error.code.is_none() {
+        format!("{name}: {}", checker::run::display_text(&error.text))
     } else {
         format!("{name}: {}", error.text)
     };

@@ -41,7 +41,10 @@ fn a_directory_with_other_things_is_left_alone() {
     std::fs::write(root.path().join(PLAN), "{}").expect("written");
     let error = RunDir::create_at(root.path()).expect_err("occupied");
     assert_eq!(error.exit(), crate::Exit::CannotCreate);
-    assert!(error.to_string().contains("nothing was changed"), "{error}");
+    assert!(
+        error.to_string().contains("refusing to overwrite"),
+        "{error}"
+    );
     assert!(root.path().join("thesis.tex").exists());
 }
 
@@ -234,6 +237,6 @@ fn a_journal_of_one_endless_line_is_refused() {
     std::fs::write(root.path().join(JOURNAL), packed).expect("written");
     let mut journal = dir.read_journal().expect("a journal");
     let error = journal.next_line().expect_err("too long");
-    assert!(error.to_string().contains("is longer than"), "{error}");
+    assert!(error.to_string().contains("line longer than"), "{error}");
     assert_eq!(error.exit(), crate::Exit::BadData);
 }

@@ -65,7 +65,7 @@ pub fn unpack(file: &Path, run: &Path) -> io::Result<()> {
         let mut entry = entry?;
         let name: PathBuf = entry.path()?.into();
         if !belongs(&name) || !entry.header().entry_type().is_file() || number == MAX_FILES {
-            let what = format!("{name:?} in it is no file of a run");
+            let what = format!("unexpected entry {name:?} in the bundle");
             return Err(io::Error::new(io::ErrorKind::InvalidData, what));
         }
         io::copy(&mut entry, &mut File::create_new(run.join(name))?)?;

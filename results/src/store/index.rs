@@ -225,7 +225,7 @@ impl Walk<'_> {
             ),
             Err(_) => add(
                 source,
-                ["", "", "", "unknown", "", "no verdict: the run did not end"],
+                ["", "", "", "unknown", "", "the run did not finish"],
             ),
         }
     }

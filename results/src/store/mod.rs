@@ -1,4 +1,5 @@
-//! The run store: all directories below `runs/`. The files are the truth; see `docs/how-to/browse-results.md`.
+//! The run store: all directories below `runs/`. The files are authoritative.
+//! See `docs/how-to/browse-results.md`.
 
 mod bundle;
 mod index;

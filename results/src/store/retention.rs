@@ -22,7 +22,9 @@ pub fn entries(root: &Path) -> Vec<Entry> {
             .map(|entry| entry.path())
     };
     let entry = |path: PathBuf| {
-        let (time, _) = path.file_name()?.to_str()?.split_once("-0x")?;
+        let mut parts = path.file_name()?.to_str()?.split('-');
+        let (time, seed) = (parts.next()?, parts.next()?.trim_start_matches("0x"));
+        seed.bytes().all(|b| b.is_ascii_hexdigit()).then_some(())?;
         let time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%S", time).ok()?;
         let time_s = time
             .to_zoned(jiff::tz::TimeZone::system())

@@ -44,7 +44,8 @@ fn the_oldest_expire_and_what_people_named_never_does() {
     for name in [
         "a/20260101T000000-0x1",
         "b/20260102T000000-0x1",
-        "a/20260103T000000-0x1",
+        "a/20260103T000000-7",
+        "a/20250101T000000-keep",
         "a/mine",
     ] {
         fs::create_dir_all(store.path().join(name)).expect("made");

@@ -160,7 +160,8 @@ impl Trace {
             );
         }
         for op in &self.ops {
-            writer.slice(&format!("process {}", op.process), op.times_ns, &op.text());
+            let name = format!("op {}: {}", op.line, op.text());
+            writer.slice(&format!("process {}", op.process), op.times_ns, &name);
         }
         writer.finish()
     }

@@ -168,7 +168,8 @@ impl Trace {
     }
 
     pub(super) fn take(&mut self, line: &JournalLine<'_>, body_bytes: usize) -> Option<()> {
-        let why = shorten_bytes(line.why.as_deref().unwrap_or_default().as_bytes(), 300);
+        let why = checker::run::display_text(line.why.as_deref().unwrap_or_default());
+        let why = shorten_bytes(why.as_bytes(), 300);
         let about = match line.event {
             JournalEvent::Send => {
                 let body = line.body.map_or("", |body| body.get());
@@ -235,7 +236,7 @@ impl Trace {
                 line: line.index + 1,
                 times_ns: [line.time; 2],
                 messages: [line.message, None],
-                process: format!("{} at {}", line.process, line.node.unwrap_or_default()),
+                process: format!("{} on {}", line.process, line.node.unwrap_or_default()),
                 key: line.key.map(shown).unwrap_or_default(),
                 f: line.f,
                 values: [shown(line.value), String::new()],
@@ -289,7 +290,7 @@ pub(crate) fn log_of(path: &Path, most_bytes: u64) -> Vec<(u64, String)> {
     if log.len() as u64 == most_bytes {
         lines.push((
             time_us,
-            "[the rest is in the directory of the run]".to_owned(),
+            "[truncated: see the run directory for the full log]".to_owned(),
         ));
     }
     lines

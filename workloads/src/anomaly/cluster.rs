@@ -6,90 +6,94 @@ use super::AnomalyDef;
 pub const OF_CLUSTERS: &[AnomalyDef] = &[
     AnomalyDef {
         name: "no-program",
-        meaning: "The directory of a program is not there. It is looked for below --dir, under the \
-                  name that the scenario gives.",
+        meaning: "A program's directory does not exist. Splitbrain looks in --dir for a \
+                  subdirectory with the name given in the scenario.",
         example: "\
 splitbrain cluster quorum-kv --dir work
-work/peer0  work/peer1  work/client      <- there is no work/peer2",
+work/peer0  work/peer1  work/client      <- work/peer2 is missing",
     },
     AnomalyDef {
         name: "build-failed",
-        meaning: "The command that builds a program failed. Its last output is quoted; all of it \
-                  is in the run directory, in nodes/NAME.build.stderr.log.",
+        meaning: "A program's build command failed. The report quotes the last lines of the build \
+                  output. The full output is in nodes/NAME.build.stderr.log in the run \
+                  directory.",
         example: "\
 go build -o /dev/null .
-./main.go:10:2: \"strconv\" imported and not used    <- Go does not compile that",
+./main.go:10:2: \"strconv\" imported and not used    <- a compile error in Go",
     },
     AnomalyDef {
         name: "never-ready",
-        meaning: "A program ended, or did not accept connections in its time. The usual causes are \
-                  a fixed port instead of the one in PORT, waiting for peers before listening, \
-                  and an error at the start, which stands in its output.",
+        meaning: "A program exited during startup or did not accept connections in time. Common \
+                  causes include listening on a fixed port instead of PORT, waiting for peers \
+                  before listening, and crashing during initialization. Check the program's \
+                  output.",
         example: "\
 PORT=12345 go run .
-http.ListenAndServe(\":8080\", nil)      <- nobody listens on 12345",
+http.ListenAndServe(\":8080\", nil)      <- nothing listens on 12345",
     },
     AnomalyDef {
         name: "exited-early",
-        meaning: "A program that others need ended by itself while they ran. The usual cause is a \
-                  panic, or log.Fatal, when a peer does not answer.",
+        meaning: "A program exited while other programs still needed it. The usual cause is a \
+                  panic or a call to log.Fatal when a peer does not respond.",
         example: "\
 (the link from peer0 to peer2 is cut)
-peer0: log.Fatal(err)      <- a peer that is out of reach is no reason to end",
+peer0: log.Fatal(err)      <- must keep running when a peer is unreachable",
     },
     AnomalyDef {
         name: "timed-out",
-        meaning: "A program in the foreground did not end in its time. The usual cause is a request \
-                  without a timeout to a peer that does not answer.",
+        meaning: "A foreground program did not exit in time. The usual cause is waiting for an \
+                  unresponsive peer without a timeout.",
         example: "\
 (the link from peer2 to peer0 is a black hole)
-client -> peer2  GET k1    peer2 waits for peer0 for ever   <- and the client for it",
+client -> peer2  GET k1    peer2 waits for peer0 forever   <- the client hangs too",
     },
     AnomalyDef {
         name: "no-file",
-        meaning: "A file that a program should have written is not there. Programs work in their \
-                  own directories; a file is looked for below --dir, in the copy of this run.",
+        meaning: "A program did not write an expected file. Each program runs in its own \
+                  directory, and file paths are relative to this run's copy of --dir.",
         example: "\
-the scenario asks for client/result.txt
-the client wrote /tmp/result.txt      <- it has to be in its working directory",
+the scenario expects client/result.txt
+the client wrote /tmp/result.txt      <- must be in the client's working directory",
     },
     AnomalyDef {
         name: "wrong-file",
-        meaning: "A file does not hold what it should. White space at the ends of lines does not \
-                  count. What the programs sent each other is in the journal of the run.",
+        meaning: "A file does not have the expected contents. Trailing whitespace on each line is \
+                  ignored. The run's journal shows the traffic between the programs.",
         example: "\
 expected  k1=alpha, k2=beta
-found     k1=alpha, k2=      <- peer2 answered from itself alone and has no k2",
+found     k1=alpha, k2=      <- peer2 read only its own replica, which lacks k2",
     },
     AnomalyDef {
         name: "wrong-exit",
-        meaning: "A program did not end with the exit code that the scenario demands.",
+        meaning: "A program did not exit with the code that the scenario expects.",
         example: "\
 client: exit status 1      <- expected 0
-its last words are in nodes/client.stderr.log",
+(see nodes/client.stderr.log for its error output)",
     },
     AnomalyDef {
         name: "wrong-answer",
-        meaning: "A program answered a GET with another status or body than the scenario demands, \
-                  or not at all. It was asked directly, without faults.",
+        meaning: "A program did not respond to a GET request or responded with an unexpected \
+                  status or body. The request was sent directly to the program, so faults did not \
+                  affect it.",
         example: "\
 GET /kv/k1 of peer2
 404 not found      <- expected 200",
     },
     AnomalyDef {
         name: "no-traffic",
-        meaning: "No data crossed a link that the task needs, so the result cannot have come from \
-                  the other programs. Programs must reach each other through PEER_<NAME>_HOST and \
-                  PEER_<NAME>_PORT, not through fixed ports or shared files.",
+        meaning: "The scenario requires traffic on a link, but no data was sent over it, so the \
+                  result cannot have come from the other programs. Programs must connect to each \
+                  other using PEER_<NAME>_HOST and PEER_<NAME>_PORT. They must not use fixed ports \
+                  or shared files.",
         example: "\
 client -> peer0  PUT /kv/k1 \"alpha\"
 peer0 -> client  200      <- peer0 never sent anything to peer1 or peer2",
     },
     AnomalyDef {
         name: "forbidden-outcome",
-        meaning: "Something happened that the faults of the scenario make impossible for a correct \
-                  program. For example, a replica acknowledged a write although it could reach no \
-                  peer, or it returned a value that no link carried to it.",
+        meaning: "The run had an outcome that a correct program cannot produce under the \
+                  scenario's faults. For example, an isolated replica acknowledged a write, or a \
+                  replica returned a value that it had never received.",
         example: "\
 (all links between peer0 and the other replicas are cut)
 client -> peer0  PUT /kv/k1 \"alpha\"
@@ -97,24 +101,23 @@ peer0 -> client  200      <- only one replica can have the value",
     },
     AnomalyDef {
         name: "never-acknowledged",
-        meaning: "Clients wrote and read over HTTP, and no write was acknowledged, or no read \
-                  found a value: nothing was tested. The usual cause is another path, method or \
-                  body than the scenario has; what your program expects is said in \
-                  [workload.write] and [workload.read].",
+        meaning: "No HTTP write was acknowledged, or no read returned a value, so nothing could be \
+                  checked. The usual cause is that the program expects a different path, method or \
+                  body than the scenario sends. Describe your program's API in [workload.write] \
+                  and [workload.read].",
         example: "\
 c0 -> peer0  PUT /kv/k1 \"c0-1\"
-peer0 -> c0  404 page not found      <- the program listens to /store/k1",
+peer0 -> c0  404 page not found      <- the program serves /store/k1",
     },
     AnomalyDef {
         name: "version-tie",
-        meaning: "Two values of a key have the same version, so replicas cannot tell which one is \
-                  newer, and may keep different ones. The usual cause is a version that only \
-                  counts: two coordinators that write at the same time take the same number. Add \
-                  the coordinator's name to the number, and compare it where numbers are equal. \
-                  Where ties are broken by something that answers do not show, say version = \
-                  \"none\".",
+        meaning: "Two values for the same key have the same version, so replicas cannot determine \
+                  which is newer and may diverge. The usual cause is using a plain counter as the \
+                  version: two coordinators that write concurrently pick the same number. Add the \
+                  coordinator's name as a tiebreaker. If your tiebreaker is not visible in \
+                  responses, set version = \"none\".",
         example: "\
 c0 -> peer0  PUT /kv/k1 \"a\"    peer0 -> c0  version 1
-c1 -> peer1  PUT /kv/k1 \"b\"    peer1 -> c1  version 1      <- the same as that of \"a\"",
+c1 -> peer1  PUT /kv/k1 \"b\"    peer1 -> c1  version 1      <- same version as \"a\"",
     },
 ];

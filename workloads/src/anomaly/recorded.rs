@@ -7,228 +7,229 @@ use super::AnomalyDef;
 pub const RECORDED: &[AnomalyDef] = &[
     AnomalyDef {
         name: "thin-air-read",
-        meaning: "A read found a value that nobody wrote. The usual causes are a variable that \
-                  holds the value of another key, and an answer that is put together from two \
-                  writes.",
+        meaning: "A read returned a value that was never written. The read may have returned \
+                  another key's value or combined parts of two writes (a torn read).",
         example: "\
 0: |- write 1 -|
-1:                |- read 7 -|   <- nobody wrote 7",
+1:                |- read 7 -|   <- 7 was never written",
     },
     AnomalyDef {
         name: "aborted-read",
-        meaning: "A read found a value whose write was answered with `fail`. What failed must not \
-                  happen later: a node that does not know how a write ended has to say that it \
-                  does not know (`info`, or no answer).",
+        meaning: "A read returned the value of a failed write (Adya's G1a). An operation that \
+                  completes with `fail` must never take effect. If a node does not know the \
+                  outcome of a write, it must either report the outcome as indeterminate (`info`) \
+                  or not respond at all.",
         example: "\
 0: |- write 1 -x
 1:                |- read 1 -|   <- the write of 1 failed",
     },
     AnomalyDef {
         name: "future-read",
-        meaning: "A value was seen before its write was called. Mostly the history is wrong: \
-                  events were not recorded in the order in which they happened, or clocks of \
-                  several machines were compared.",
+        meaning: "A read returned a value before the write of that value was invoked. This usually \
+                  means that the history is wrong: events were recorded out of order or \
+                  timestamped by different machines.",
         example: "\
 0: |- read 1 -|
-1:                |- write 1 -|   <- begins after 1 was read",
+1:                |- write 1 -|   <- starts after 1 was read",
     },
     AnomalyDef {
         name: "stale-read",
-        meaning: "A read found a value that had been replaced before the read began. The usual \
-                  causes are an answer from a copy that has not heard of the write, a cache, and a \
-                  leader that does not know that it is none any more.",
+        meaning: "A read returned a value that had been overwritten before the read started. \
+                  Common causes include reading from a cache, a lagging replica, or a leader that \
+                  does not know it has been replaced.",
         example: "\
 0: |- write 1 -|  |- write 2 -|
-1:                                 |- read 1 -|   <- 2 had replaced it",
+1:                                 |- read 1 -|   <- already overwritten by 2",
     },
     AnomalyDef {
         name: "long-fork",
-        meaning: "Two reads each miss something that the other one has, so no order of the writes \
-                  fits both. The usual cause is two copies that take writes independently and are \
-                  read before they have told each other.",
+        meaning: "Two reads each observed a write that the other missed, so no single order of the \
+                  writes explains both reads. The usual cause is that two replicas accept writes \
+                  independently and serve reads before they synchronize.",
         example: "\
 0: |- add 1 ---------------|
 1: |- add 2 ---------------|
 2:      |- read [1] -|
-3:      |- read [2] -|         <- each misses what the other one has",
+3:      |- read [2] -|         <- each read misses the other's element",
     },
     AnomalyDef {
         name: "double-cas",
-        meaning: "Two compare-and-sets found the same value, which was there once. The usual \
-                  causes are comparing and setting in two steps with something in between, and two \
-                  nodes that both decide.",
+        meaning: "Two compare-and-set operations succeeded with the same expected value, although \
+                  that value was written only once. The comparison and the write may not be \
+                  atomic, or two nodes may be deciding independently.",
         example: "\
 0: |- write 1 -|  |- cas [1,2] -|
-1:                |- cas [1,3] -|   <- only one can find the 1",
+1:                |- cas [1,3] -|   <- only one can succeed",
     },
     AnomalyDef {
         name: "cas-cycle",
-        meaning: "Each of these compare-and-sets found what another one of them wrote, so each \
-                  would have to come before the others. The usual cause is answering that a \
-                  comparison succeeded without making it.",
+        meaning: "Several compare-and-set operations form a cycle: each one read a value that \
+                  another one wrote, so none of them can be first. The usual cause is reporting \
+                  success without performing the comparison.",
         example: "\
 0: |- cas [1,2] -|
-1: |- cas [2,1] -|   <- nobody else wrote 1 or 2",
+1: |- cas [2,1] -|   <- no other operation wrote 1 or 2",
     },
     AnomalyDef {
         name: "never-put",
-        meaning: "A value came out that nobody put in. The usual causes are an answer that belongs \
-                  to another queue, and a value that was changed on its way.",
+        meaning: "Unexpected value: an operation returned a value that was never added. The value \
+                  may belong to a different queue, or it may have been corrupted in transit.",
         example: "\
 0: |- enqueue 1 -|
-1:                  |- dequeue 7 -|   <- nobody put 7 in",
+1:                  |- dequeue 7 -|   <- 7 was never enqueued",
     },
     AnomalyDef {
         name: "taken-twice",
-        meaning: "A value that was put in once came out twice. The usual causes are a value that \
-                  is handed out again when its first taker is slow to confirm, two nodes that both \
-                  hand it out, and a request that is sent again and carried out again.",
+        meaning: "Duplicate dequeue: a value that was added once was removed twice. Common causes \
+                  include redelivering a value when the first consumer is slow to acknowledge it, \
+                  delivering the same value from two nodes, and executing a retried request \
+                  twice.",
         example: "\
 0: |- enqueue 1 -|  |- dequeue 1 -|
-1:                                     |- dequeue 1 -|   <- it is gone",
+1:                                     |- dequeue 1 -|   <- already dequeued",
     },
     AnomalyDef {
         name: "taken-early",
-        meaning: "A value came out before it was put in. Mostly the history is wrong: events were \
-                  not recorded in the order in which they happened.",
+        meaning: "A value was removed before the operation that added it was invoked. This usually \
+                  means that the history is wrong: events were recorded out of order.",
         example: "\
 0: |- dequeue 1 -|
-1:                  |- enqueue 1 -|   <- begins after 1 came out",
+1:                  |- enqueue 1 -|   <- starts after 1 was dequeued",
     },
     AnomalyDef {
         name: "out-of-order",
-        meaning: "Values came out, or stand, in another order than they went in. The usual causes \
-                  are several partitions behind one name, messages that overtake each other, and a \
-                  value that is put back at the wrong end.",
+        meaning: "Values were returned or stored in an order that contradicts the order in which \
+                  they were added. Common causes include splitting a queue across several \
+                  partitions, processing messages out of order, and requeuing a value at the wrong \
+                  end.",
         example: "\
 0: |- enqueue 1 -|  |- enqueue 2 -|
 1:                                     |- dequeue 2 -|  |- dequeue 1 -|",
     },
     AnomalyDef {
         name: "lost-value",
-        meaning: "A value never came out, although another one did that cannot have passed it. The \
-                  usual causes are a value that is removed before its taker has it, and a store in \
-                  memory only when the node is killed.",
+        meaning: "A value was skipped: a later value was returned, but the earlier one never was. \
+                  The node may have deleted the value before the consumer received it, or lost its \
+                  in-memory state when it was killed.",
         example: "\
 0: |- enqueue 1 -|  |- enqueue 2 -|
-1:                                     |- dequeue 2 -|   <- 1 was before it",
+1:                                     |- dequeue 2 -|   <- 1 was enqueued first",
     },
     AnomalyDef {
         name: "missed-value",
-        meaning: "Nothing was found where certainly something was, or a read misses what had been \
-                  added before it began. The usual cause is an answer from a copy that has not \
-                  heard of it yet.",
+        meaning: "An operation returned an empty result although a value was known to be present, \
+                  or a read missed a value that was added before the read started. The usual cause \
+                  is reading from a lagging replica.",
         example: "\
 0: |- enqueue 1 -|
-1:                  |- dequeue null -|   <- 1 was there",
+1:                  |- dequeue null -|   <- the queue contained 1",
     },
     AnomalyDef {
         name: "missed-add",
-        meaning: "A counter was found to be less than what had certainly been added. The usual \
-                  causes are an answer from a copy that has not heard of it, and two adds that \
-                  read the same sum and both write the next.",
+        meaning: "A read of a counter returned less than the sum of the adds that had already \
+                  completed. The read may have been served by a lagging replica, or one add may \
+                  have overwritten another (a lost update).",
         example: "\
 0: |- add 5 -|
 1:              |- read 0 -|   <- 5 had been added",
     },
     AnomalyDef {
         name: "not-greatest",
-        meaning: "A value came out although a greater one was certainly there. The usual causes \
-                  are comparing numbers as text, where 10 is less than 9, and several queues \
-                  behind one name.",
+        meaning: "A priority queue returned a value while a greater value was known to be in the \
+                  queue. The queue may be split across several partitions, or it may be comparing \
+                  numbers as strings, so that \"10\" sorts before \"9\".",
         example: "\
 0: |- insert 1 -|  |- insert 2 -|
-1:                                   |- take 1 -|   <- 2 was there",
+1:                                   |- take 1 -|   <- the queue contained 2",
     },
     AnomalyDef {
         name: "too-many-holders",
-        meaning: "More held a lock at once than may. The usual causes are a lock that expires \
-                  while its holder still works, two nodes that both give it away, and a majority \
-                  that is counted wrongly.",
+        meaning: "Too many processes held a lock or semaphore at the same time. Common causes \
+                  include letting a lease expire while its holder is still working, granting the \
+                  lock from two different nodes, and miscounting a majority.",
         example: "\
 0: |- acquire -|
-1:                |- acquire -|   <- nobody released it",
+1:                |- acquire -|   <- process 0 still holds the lock",
     },
     AnomalyDef {
         name: "released-unheld",
-        meaning: "Somebody released a lock without holding it, and was told that this is fine. A \
-                  release has to be refused unless its process holds the lock.",
+        meaning: "A process successfully released a lock that it did not hold. A release must be \
+                  rejected unless it comes from the holder.",
         example: "\
 0: |- acquire -|
-1:                |- release -|   <- 0 holds it",
+1:                |- release -|   <- process 0 holds the lock",
     },
     AnomalyDef {
         name: "token-backwards",
-        meaning: "A lock was acquired with a fencing token that is not greater than one that was \
-                  handed out before. The usual causes are a number that each node counts for \
-                  itself, and one that begins again after a restart.",
+        meaning: "A lock was granted with a fencing token that is not greater than an earlier \
+                  token. Common causes include keeping a separate counter on each node and \
+                  resetting the counter on restart.",
         example: "\
 0: |- acquire = 5 -|  |- release -|
-1:                                     |- acquire = 4 -|   <- not above 5",
+1:                                     |- acquire = 4 -|   <- not greater than 5",
     },
     AnomalyDef {
         name: "same-place",
-        meaning: "Two values stand at one place of a log. The usual cause is two nodes that both \
-                  number what is appended.",
+        meaning: "Duplicate offset: two values have the same offset in a log. The usual cause is \
+                  that two nodes both assign offsets.",
         example: "\
 0: |- append 7 = 0 -|
-1:                      |- append 8 = 0 -|   <- 7 stands there",
+1:                      |- append 8 = 0 -|   <- 7 is already at offset 0",
     },
     AnomalyDef {
         name: "two-places",
-        meaning: "A value that was appended once stands at two places of a log. The usual cause is \
-                  a request that is sent again because its answer was lost, and is carried out \
-                  again.",
+        meaning: "Duplicate append: a value that was appended once appears at two offsets in a \
+                  log. The usual cause is a request that is retried after a lost response and \
+                  executed twice.",
         example: "\
 0: |- append 7 = 0 -|  |- append 8 = 1 -|
-1:                                           |- poll 1 = 7 -|   <- 7 stands at 0",
+1:                                           |- poll 1 = 7 -|   <- 7 is at offset 0",
     },
     AnomalyDef {
         name: "too-far",
-        meaning: "A value stands behind more values than were ever appended. The usual cause is \
-                  numbering that skips: one that goes on after an append that failed, or that \
-                  counts bytes.",
+        meaning: "Offset out of range: a value's offset is too high for the number of values that \
+                  were appended. The usual cause is skipping offsets, for example by advancing the \
+                  offset after a failed append or by counting bytes instead of entries.",
         example: "\
 0: |- append 7 -|
-1:                 |- poll 3 = 7 -|   <- nothing can stand before it",
+1:                 |- poll 3 = 7 -|   <- the only append must be at offset 0",
     },
     AnomalyDef {
         name: "seen-after-removal",
-        meaning: "An element was seen after it had been removed, and nobody added it again. The \
-                  usual causes are merging copies by their union, which brings removed elements \
-                  back, and an answer from a copy that has not heard of the removal.",
+        meaning: "An element was observed after its removal, although it was not added again. The \
+                  read may have been served by a replica that had not received the removal, or \
+                  replicas may be merged by set union, which resurrects removed elements.",
         example: "\
 0: |- add 1 -|  |- remove 1 -|
 1:                               |- contains 1 = true -|   <- it was removed",
     },
     AnomalyDef {
         name: "no-order",
-        meaning: "No order of these operations gives their answers, if what was done before \
-                  another one began comes first. All orders were tried; none of them is to blame \
-                  alone. Look at the operations in the proof: mostly a copy answered that was \
-                  behind.",
+        meaning: "No valid order of the operations explains their results. For linearizability, an \
+                  order is valid if it respects real time. Splitbrain ruled out every possible \
+                  order. No single operation is at fault, so look at all the operations in the \
+                  counterexample. The usual cause is a response from a lagging replica.",
         example: "\
-0: |- write 3 -| |- write 3 -| |- read 1 -| |- read 2 -| |- read 1 -|  <- again
+0: |- write 3 -| |- write 3 -| |- read 1 -| |- read 2 -| |- read 1 -|  <- 1 again
 1:                  |-------------------- write 1 --------------------|
 2:                  |-------------------- write 2 --------------------|",
     },
     AnomalyDef {
         name: "order-cycle",
-        meaning: "What was read says which operations come before which, and in the end one would \
-                  have to come before itself. The usual cause is two copies that take writes in \
-                  different orders.",
+        meaning: "The reads imply a dependency cycle, in which an operation would have to precede \
+                  itself. The usual cause is that two replicas apply writes in different orders.",
         example: "\
 0: |- write 1 -|  |- read 2 -|  |- read 1 -|
-1: |- write 2 -|  |- read 1 -|  |- read 2 -|   <- each saw the other order",
+1: |- write 2 -|  |- read 1 -|  |- read 2 -|   <- opposite orders",
     },
     AnomalyDef {
         name: "disagreement",
-        meaning: "In the end clients read different values although nobody wrote any more, so \
-                  copies did not come to agree. The usual causes are copies that keep what they \
-                  hear last, and writes that are never sent again.",
+        meaning: "The replicas did not converge: clients still read different values after all \
+                  writes had stopped. Replicas may be keeping whichever value arrives last, or \
+                  they might not be resending lost replication messages.",
         example: "\
 0: |- write 1 -|  |- read 1 -|  |- read 1 -|
-1: |- write 2 -|  |- read 2 -|  |- read 2 -|   <- one of both should win",
+1: |- write 2 -|  |- read 2 -|  |- read 2 -|   <- replicas must agree on one value",
     },
 ];
 

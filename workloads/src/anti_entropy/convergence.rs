@@ -81,8 +81,8 @@ impl ConvergenceCheck {
 
     fn lost(&self, op: &Operation, lost: &Set) -> Anomaly {
         let what = format!(
-            "In the end {} does not have {}, which was acknowledged. Every difference must be \
-             found by the digests and carried over, again and again until both sides match.",
+            "Lost elements: {}'s final set is missing the acknowledged elements {}. Keep \
+             comparing digests and transferring the differences until both sides match.",
             op.invocation.node,
             self.knowledge.names.words(lost),
         );
@@ -94,8 +94,8 @@ impl ConvergenceCheck {
         let names = &self.knowledge.names;
         if a.1 != *b.1 {
             let what = format!(
-                "In the end {a_node} and {b_node} have different sets: only {a_node} has {}, only \
-                 {b_node} has {}.",
+                "Replicas diverged: {a_node} and {b_node} have different final sets. Only \
+                 {a_node} has {}, and only {b_node} has {}.",
                 names.words(&a.1.minus(b.1)),
                 names.words(&b.1.minus(&a.1)),
             );
@@ -105,8 +105,8 @@ impl ConvergenceCheck {
         let digest = |op: &Operation| canonical(&op.completion.value["digest"]);
         (digest(a) != digest(b)).then(|| {
             let what = format!(
-                "In the end {a_node} and {b_node} have the same set, but their digests are {} and \
-                 {}.",
+                "Digest mismatch: {a_node} and {b_node} have the same final set, but returned \
+                 different digests: {} and {}.",
                 digest(a),
                 digest(b),
             );
@@ -139,13 +139,14 @@ impl Monitor for ConvergenceCheck {
         let elements = self.knowledge.acknowledged.len();
         let result = if findings.is_empty() && !undecided.is_empty() {
             let what = format!(
-                "{} did not answer all final requests, so it cannot be told whether the nodes agree.",
+                "Could not check convergence: {} did not respond to all final requests.",
                 undecided.join(", ")
             );
             CheckResult::unknown(self.name(), what)
         } else {
             let otherwise = format!(
-                "In the end all nodes had all {elements} acknowledged elements and the same digest."
+                "All nodes converged on the same digest and kept every acknowledged element \
+                 ({elements} in total)."
             );
             findings.into_result(self.name(), &otherwise)
         };

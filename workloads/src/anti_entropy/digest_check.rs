@@ -9,6 +9,7 @@ use super::digests::{DigestAnswer, Digests};
 use super::knowledge::{Bounds, Knowledge};
 use crate::Event;
 use crate::monitor::Monitor;
+use crate::words::counted;
 
 /// See the module.
 #[derive(Debug, Default)]
@@ -63,8 +64,8 @@ impl DigestCheck {
             };
             format!(
                 "Digest collision: {both} returned the digest {} for different sets. Only the set \
-                 of line {} has {}, and only the set of line {} has {}. Hash the sorted elements \
-                 with separators, and do not rely on their sum, xor or count.",
+                 at op {} has {}, and only the set at op {} has {}. Hash the sorted elements with \
+                 separators, and do not rely on their sum, xor or count.",
                 told.digest,
                 other.op + 1,
                 only(&other.bounds, &told.bounds),
@@ -73,9 +74,9 @@ impl DigestCheck {
             )
         } else {
             format!(
-                "{both} told different digests for the same set {}: {} in line {}, {} in \
-                 line {}. Sort the elements before hashing them, so that the order in which \
-                 they came does not matter; and use a hash that is the same in every process.",
+                "Digest mismatch: {both} returned different digests for the same set {}: {} (op \
+                 {}) and {} (op {}). Sort the elements before hashing them, and use a hash \
+                 function that gives the same result in every process.",
                 words(&told.bounds),
                 other.digest,
                 other.op + 1,
@@ -101,18 +102,19 @@ impl DigestCheck {
         let synced = self.knowledge.synced(node);
         let without = bounds.certain.minus(&synced).len();
         let (kind, hint) = if count < least && count >= without && !synced.is_empty() {
-            let hint = "It has taken over elements in a sync that are not counted: after \
-                        digest_sync the node must have the union of both sides.";
+            let hint = "The count omits elements received in a sync. After digest_sync, the node \
+                        must hold the union of both sets.";
             ("missing-union", hint)
         } else if count < least {
-            let hint = "Elements that it acknowledged are gone. If the node was killed: it must \
-                        find its data again in its working directory.";
+            let hint = "Acknowledged elements are missing. To survive a crash, a node must save \
+                its data in its working directory.";
             ("wrong-count", hint)
         } else {
-            let hint = "An element that arrives twice is still one element.";
+            let hint = "An element that arrives twice must be counted only once.";
             ("wrong-count", hint)
         };
-        let what = format!("{node} told count {count}; expected {expected}. {hint}");
+        let what =
+            format!("Wrong count: {node} returned count {count}, expected {expected}. {hint}");
         Anomaly::new(kind, what).with_op(op)
     }
 }
@@ -134,13 +136,13 @@ impl Monitor for DigestCheck {
 
     fn finish(&mut self) -> CheckResult {
         let otherwise = format!(
-            "Equal sets had equal digests and different sets different ones, in {} answers.",
-            self.told
+            "Digests matched if and only if the sets were equal ({} checked).",
+            counted(self.told, "digest")
         );
         let findings = std::mem::take(&mut self.findings);
         findings
             .into_result(self.name(), &otherwise)
-            .if_tested(self.told, "no digest was told")
+            .if_tested(self.told, "no digest was returned")
             .with_figure("digests", self.told)
             .with_figure("digests_of_known_sets", self.exact)
     }

@@ -31,7 +31,7 @@ impl Names {
         elements.sort_unstable();
         let shown: Vec<String> = elements.iter().take(MOST).map(u64::to_string).collect();
         match elements.len() {
-            n if n > MOST => format!("{{{}, ... ({n} in all)}}", shown.join(", ")),
+            n if n > MOST => format!("{{{}, ... ({n} in total)}}", shown.join(", ")),
             _ => format!("{{{}}}", shown.join(", ")),
         }
     }

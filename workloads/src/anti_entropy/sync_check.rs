@@ -12,6 +12,7 @@ use super::knowledge::{Bounds, Knowledge, elements};
 use super::traffic::Traffic;
 use crate::Event;
 use crate::monitor::Monitor;
+use crate::words::counted;
 
 /// See the module.
 #[derive(Debug, Default)]
@@ -64,16 +65,16 @@ impl SyncCheck {
         let node = &op.invocation.node;
         if !self.digests.is_known(&digest) {
             let what = format!(
-                "{node} answered match true to the digest {remote}, which no node ever told. \
-                 Compare remote_digest with the digest of your own set."
+                "Wrong digest comparison: {node} reported a match for digest {remote}, which no \
+                 node had returned. Compare remote_digest with the digest of your own set."
             );
             return Some(Anomaly::new("wrong-match", what).with_op(op));
         }
         if let Some(told) = self.digests.same_digest_other_set(&digest, bounds) {
             let words = |bounds: &Bounds| self.knowledge.names.words(&bounds.certain);
             let what = format!(
-                "{node} answered match true to the digest {remote}, which {} told in line {} \
-                 for a set with {}; {node} itself has {}.",
+                "Wrong digest comparison: {node} reported a match for digest {remote}, but {} \
+                 returned that digest in op {} for a set containing {}. {node}'s set is {}.",
                 told.node,
                 told.op + 1,
                 words(&told.bounds),
@@ -83,17 +84,17 @@ impl SyncCheck {
         }
         if let Some(list) = self.list(op).filter(|list| list.length > 0) {
             let summary = format!(
-                "{node} responded with match true and {} local_messages, expected none. Send the \
-                 set only when the digests differ.",
-                list.length
+                "Unnecessary transfer: {node} returned match true with {} in local_messages, \
+                 expected none. Send the set only when the digests differ.",
+                counted(list.length, "element")
             );
             return Some(Anomaly::new("wrong-transferred", summary).with_op(op));
         }
         let transferred = transferred(op).unwrap_or(0);
         (transferred != 0).then(|| {
             let what = format!(
-                "{node} answered match true and transferred {transferred}; when both sides match, \
-                 nothing is transferred: expected 0."
+                "Wrong transfer count: {node} returned match true with transferred {transferred}, \
+                 expected 0. Nothing is transferred when the digests match."
             );
             Anomaly::new("wrong-transferred", what).with_op(op)
         })
@@ -104,8 +105,8 @@ impl SyncCheck {
         let own = bounds.exact().and_then(|set| self.digests.of_set(set));
         if let Some(told) = own.filter(|told| told.digest == remote) {
             let what = format!(
-                "{} answered match false to the digest {}, but that is the digest of exactly the \
-                 set it has, {} (told by {} in line {}).",
+                "Wrong digest comparison: {} reported a mismatch for digest {}. That is \
+                 the digest of its own set {}, as returned by {} in op {}.",
                 op.invocation.node,
                 op.invocation.value["remote_digest"],
                 self.knowledge.names.words(&bounds.certain),
@@ -143,13 +144,15 @@ impl SyncCheck {
                 Some(element) => element.to_string(),
                 None => names.words(&extra),
             };
-            let what =
-                format!("{node} told local_messages with {extra}, which nobody had given to it.");
+            let what = format!(
+                "Unexpected element: {node} returned {extra} in local_messages, which no client \
+                 had sent to it."
+            );
             return Some(Anomaly::new("phantom-element", what).with_op(op));
         }
         if list.set.len() < list.length {
             let what = format!(
-                "{node} told local_messages with an element twice. A set has every element once."
+                "Duplicate element: {node} returned the same element twice in local_messages."
             );
             return Some(Anomaly::new("wrong-local-messages", what).with_op(op));
         }
@@ -163,19 +166,20 @@ impl SyncCheck {
         let remote = self.remote(op).unwrap_or_default();
         let told = list.set.minus(&remote);
         let (kind, hint) = if missing.is_subset(&remote) && told == list.set && !remote.is_empty() {
-            let hint = "local_messages is the whole local set, also what the other side has.";
+            let hint = "local_messages must contain the whole local set, including elements that \
+                        the other side already has.";
             ("wrong-local-messages", hint)
         } else if missing.is_subset(&self.knowledge.synced(node)) {
-            let hint = "It was given these in an earlier digest_sync: after a sync the node must \
-                        have the union of both sides.";
+            let hint = "The node received the missing elements in an earlier digest_sync. After a \
+                sync, the node must hold the union of both sets.";
             ("missing-union", hint)
         } else {
-            let hint = "What is acknowledged must stay. If the node was killed: it must find its \
-                        data again in its working directory.";
+            let hint = "Acknowledged elements must not be lost. To survive a crash, a node must \
+                save its data in its working directory.";
             ("lost-element", hint)
         };
         let what = format!(
-            "{node} told local_messages without {}, although it had {}. {hint}",
+            "Missing elements: {node} omitted {} from local_messages, although it had {}. {hint}",
             self.knowledge.names.words(missing),
             self.knowledge.names.words(&bounds.certain),
         );
@@ -214,8 +218,9 @@ impl SyncCheck {
         };
         (!(least..=most).contains(&transferred)).then(|| {
             let what = format!(
-                "{} answered transferred {transferred} to a sync with {}; expected {expected}: the \
-                 number of its own elements that the other side lacked.",
+                "Wrong transfer count: {} returned transferred {transferred} for a sync with {}, \
+                 expected {expected} (the number of its own elements that the other side was \
+                 missing).",
                 op.invocation.node,
                 self.knowledge.names.words(&remote),
             );
@@ -253,17 +258,14 @@ impl Monitor for SyncCheck {
 
     fn finish(&mut self) -> CheckResult {
         let otherwise = format!(
-            "All {} syncs were answered rightly, {} of them with a match.",
-            self.matching + self.different,
+            "Every sync returned a correct response ({}, {} with matching digests).",
+            counted(self.matching + self.different, "sync"),
             self.matching
         );
         let findings = std::mem::take(&mut self.findings);
         let result = findings
             .into_result(self.name(), &otherwise)
-            .if_tested(
-                self.matching + self.different,
-                "no digest_sync was answered",
-            )
+            .if_tested(self.matching + self.different, "no digest_sync succeeded")
             .with_figure("syncs_with_match", self.matching)
             .with_figure("syncs_with_difference", self.different);
         self.traffic.add_figures(result)

@@ -26,22 +26,23 @@ pub struct Campaign {
     pub cells: Vec<Cell>,
 }
 
-/// A program that is tested.
+/// A program under test.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 pub struct Subject {
-    /// Its name in tables.
+    /// The program's name, used in tables.
     #[schemars(example = &"mine")]
     pub name: String,
-    /// Its path, relative to this file, or a name in `PATH`; "splitbrain" is the running binary.
+    /// A path relative to this file, or a command in `PATH`. "splitbrain" refers to the running
+    /// binary.
     #[schemars(example = "./node.py")]
     pub bin: String,
-    /// Its arguments.
+    /// The program's command-line arguments.
     #[serde(default)]
     pub args: Vec<String>,
-    /// The workloads that it is run with; all, if none is named.
+    /// The workloads to run the program with. Defaults to all workloads in the campaign.
     #[serde(default)]
     pub workloads: Vec<String>,
-    /// The share of its runs that may fail, if it differs from the campaign's.
+    /// Fraction of the program's runs that may fail. Overrides the campaign's `max_failure_rate`.
     #[schemars(range(min = 0, max = 1))]
     pub max_failure_rate: Option<f64>,
 }

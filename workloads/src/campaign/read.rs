@@ -30,7 +30,7 @@ const TIMED_CONTROL_SEEDS: u32 = 20;
 const LISTS: [&str; 2] = ["nemesis", "without"];
 
 #[derive(Deserialize, JsonSchema)]
-#[schemars(title = "A campaign of Splitbrain")]
+#[schemars(title = "Splitbrain campaign")]
 struct CampaignFile {
     campaign: Head,
     #[serde(default)]
@@ -40,32 +40,33 @@ struct CampaignFile {
 
 #[derive(Deserialize, JsonSchema)]
 struct Head {
-    /// Its name in tables and directories.
+    /// The campaign's name, used in tables and directory names.
     #[schemars(example = &"nightly")]
     name: String,
-    /// Number of seeds for each program and set of options.
+    /// Number of seeds for each combination of program and options.
     #[schemars(range(min = 1, max = MAX_RUNS))]
     seeds: Option<u32>,
-    /// Number of runs in all, divided evenly.
+    /// Total number of runs, divided evenly among the combinations.
     #[schemars(range(min = 1, max = MAX_RUNS))]
     runs: Option<u32>,
-    /// After this time no further run begins.
+    /// Time budget in minutes. No new run starts after it expires.
     #[schemars(range(min = LEAST, max = 1_000_000))]
     minutes: Option<f64>,
-    /// The share of a program's runs with one set of options that may fail.
+    /// Fraction of runs that may fail for each combination of program and options.
     #[schemars(range(min = 0, max = 1))]
     max_failure_rate: Option<f64>,
-    /// Whether failing runs are shrunk.
+    /// Whether to shrink failing runs.
     #[serde(default)]
     shrink: bool,
-    /// False if every run has all faults of its `nemesis`.
+    /// Whether each run enables a random subset of the faults in `nemesis` (swarm testing).
+    /// Defaults to true. If false, every run uses all of them.
     swarm: Option<bool>,
-    /// Whether every broken node of the zoo is one of the programs.
+    /// Whether to also test every buggy node from the zoo.
     #[serde(default)]
     zoo: bool,
-    /// The program that must fail, instead of one of the zoo.
+    /// The known-bad program for the self-check. Defaults to a buggy node from the zoo.
     must_fail: Option<String>,
-    /// The program that must pass, instead of the reference node.
+    /// The known-good program for the self-check. Defaults to the reference node.
     must_pass: Option<String>,
 }
 
@@ -134,7 +135,7 @@ impl Runs {
             if product.len() * choices.len() > MAX_VARIANTS {
                 at.error(
                     key,
-                    format!("the lists make more than {MAX_VARIANTS} combinations"),
+                    format!("the lists expand to more than {MAX_VARIANTS} combinations"),
                 );
                 return Vec::new();
             }
@@ -162,7 +163,7 @@ impl Runs {
             if workload.is_http() {
                 at.error(
                     "workload",
-                    "campaigns run programs on stdin and stdout, not clusters",
+                    "campaigns do not support HTTP cluster workloads",
                 );
             }
             workload
@@ -208,13 +209,7 @@ impl CampaignFile {
         for (number, program) in self.program.iter().enumerate() {
             let at = &mut file.at(&format!("program.{number}"));
             if !names.insert(program.name.as_str()) {
-                at.error(
-                    "name",
-                    format!(
-                        "the name `{}` is taken: every program needs its own",
-                        program.name
-                    ),
-                );
+                at.error("name", format!("duplicate program name `{}`", program.name));
             }
             for name in program
                 .workloads
@@ -223,7 +218,7 @@ impl CampaignFile {
             {
                 at.error(
                     "workloads",
-                    unknown("workload of a [[run]],", name, workloads.iter().copied()),
+                    unknown("[[run]] workload", name, workloads.iter().copied()),
                 );
             }
         }
@@ -235,9 +230,10 @@ impl CampaignFile {
                 Some(name) if !names.contains(name) => file
                     .at("campaign")
                     .error(key, unknown("program", name, names.iter().copied())),
-                Some(_) if head.must_fail == head.must_pass => file
-                    .at("campaign")
-                    .error("must_pass", "one program cannot be both controls"),
+                Some(_) if head.must_fail == head.must_pass => file.at("campaign").error(
+                    "must_pass",
+                    "`must_pass` and `must_fail` must name different programs",
+                ),
                 _ => {}
             }
         }
@@ -285,14 +281,14 @@ impl Head {
     fn budget(&self, at: &mut At<'_, '_>, cells: &mut [Cell]) {
         let count = cells.iter().filter(|cell| cell.control.is_none()).count() as u32;
         if count == 0 {
-            return at.error_if_first("nothing is tested: add a [[program]] that is no control");
+            return at.error_if_first(
+                "nothing to test: add a [[program]] that is not used for the \
+                                      self-check",
+            );
         }
         let (each, rest) = match (self.seeds, self.runs, self.minutes) {
             (Some(_), Some(_), _) => {
-                return at.error(
-                    "runs",
-                    "`seeds` says already how many runs there are: leave one out",
-                );
+                return at.error("runs", "`seeds` and `runs` cannot be used together");
             }
             (Some(seeds), ..) => (seeds, 0),
             (_, Some(runs), _) => (runs / count, runs % count),
@@ -302,12 +298,15 @@ impl Head {
         if each == 0 {
             at.error(
                 "runs",
-                format!("programs and options make {count} combinations: each needs a run"),
+                format!(
+                    "`runs` must be at least {count}, the number of combinations of programs \
+                         and options"
+                ),
             );
         } else if each.saturating_mul(count) > MAX_RUNS || cells.len() > MAX_CELLS {
             at.error(
                 "seeds",
-                format!("a campaign has at most {MAX_CELLS} combinations and {MAX_RUNS} runs"),
+                format!("a campaign is limited to {MAX_CELLS} combinations and {MAX_RUNS} runs"),
             );
         }
         for (number, cell) in (0..).zip(cells) {

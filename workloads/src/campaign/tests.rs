@@ -70,10 +70,10 @@ fn time_is_shared_by_programs_and_goes_where_they_fail() {
 #[test]
 fn mistakes_are_told() {
     for (head, run, expected) in [
-        ("seeds = 2\nruns = 9", RUN, "leave one out"),
-        ("runs = 3", RUN, "make 4 combinations"),
+        ("seeds = 2\nruns = 9", RUN, "cannot be used together"),
+        ("runs = 3", RUN, "must be at least 4,"),
         ("must_fail = 'c'", RUN, "unknown program `c`"),
-        ("must_fail = 'a'\nmust_pass = 'b'", RUN, "nothing is tested"),
+        ("must_fail = 'a'\nmust_pass = 'b'", RUN, "nothing to test"),
         (
             "",
             "workload = ['echo', 'brodcast']",
@@ -87,14 +87,14 @@ fn mistakes_are_told() {
         (
             "",
             "workload = 'echo'\nnode_count = [3, 'x']",
-            "`node_count`: expected a whole number",
+            "`node_count`: expected an integer",
         ),
         (
             "",
             "workload = 'echo'\nnode_count = [3, 0]",
             "`node_count`:",
         ),
-        ("", "rate = 1", "`workload` is missing"),
+        ("", "rate = 1", "missing key `workload`"),
     ] {
         let error = parse(head, run).expect_err(expected);
         assert!(

@@ -41,8 +41,8 @@ impl Available {
         if self.visible_ns.remove(&job).is_some() && call.response["code"] == 20 && !is_contested {
             run.findings.add(|| {
                 call.anomaly(format!(
-                    "Ack refused: {} returned error 20 for job {job}, which no worker had \
-                     acknowledged before.",
+                    "Ack refused: {} returned error 20 for job {job}, although no worker had \
+                     acknowledged that job yet.",
                     call.node()
                 ))
             });
@@ -52,7 +52,7 @@ impl Available {
 
 impl Check for Available {
     const NAME: &str = "available";
-    const PASSED: &str = "The queue handed out a job whenever one was visible.";
+    const PASSED: &str = "The queue delivered a job whenever one was visible.";
     const UNTESTED: &str = "the queue was never empty";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {

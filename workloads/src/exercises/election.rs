@@ -50,11 +50,13 @@ impl Leadership {
         let mut others = run.nodes.iter().filter(|node| *node != leader);
         others.find_map(|other| {
             let sent = self.sent_ns.get(other).into_iter().flatten();
-            let count = sent.filter(|ns| **ns + HEARTBEAT_WINDOW_NS >= now_ns).count();
+            let count = sent
+                .filter(|ns| **ns + HEARTBEAT_WINDOW_NS >= now_ns)
+                .count();
             (count < HEARTBEATS).then(|| {
                 format!(
-                    "Too few heartbeats: leader {leader} sent {other} {count} append_entries in the \
-                     last {} s, expected at least {HEARTBEATS} per second.",
+                    "Too few heartbeats: leader {leader} sent {count} append_entries to {other} \
+                     in the last {} s, expected at least {HEARTBEATS} per second.",
                     seconds(HEARTBEAT_WINDOW_NS)
                 )
             })
@@ -64,7 +66,7 @@ impl Leadership {
 
 impl Check for Heartbeat {
     const NAME: &str = "heartbeat";
-    const PASSED: &str = "Leaders sent ten heartbeats a second to every node.";
+    const PASSED: &str = "Leaders sent at least ten heartbeats per second to every node.";
     const UNTESTED: &str = "no leader lasted long enough to count its heartbeats";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
@@ -109,7 +111,8 @@ struct Timer {
 
 impl Check for Timeout {
     const NAME: &str = "timeout";
-    const PASSED: &str = "Nodes started elections when they heard from no leader, and only then.";
+    const PASSED: &str =
+        "Nodes started an election if and only if they stopped hearing from a leader.";
     const UNTESTED: &str = "no node started an election";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
@@ -119,8 +122,8 @@ impl Check for Timeout {
             timer.reset_ns = call.end_ns();
             run.findings.add(|| {
                 call.anomaly(format!(
-                    "No election: {} neither heard from a leader nor sent request_vote for {:.1} s, \
-                     expected an election within {} s.",
+                    "No election: {} neither heard from a leader nor sent request_vote for {:.1} \
+                     s, expected an election within {} s.",
                     call.node(),
                     seconds(idle_ns),
                     seconds(MAX_TIMEOUT_NS)
@@ -152,8 +155,8 @@ impl Check for Timeout {
             });
             if let Some((time_ns, id, _)) = heard {
                 let summary = format!(
-                    "Needless election: {node} sent request_vote {} ms after a heartbeat of its \
-                     leader, expected a timeout of at least {} ms.",
+                    "Unnecessary election: {node} sent request_vote {} ms after a heartbeat from \
+                     its leader, expected a timeout of at least {} ms.",
                     (now_ns - time_ns) / MILLISECOND_NS,
                     MIN_TIMEOUT_NS / MILLISECOND_NS
                 );
@@ -169,7 +172,7 @@ pub(super) struct Settled(BTreeMap<String, (String, Term, Operation)>);
 
 impl Check for Settled {
     const NAME: &str = "settled";
-    const PASSED: &str = "In the end, one node was the leader and all others followed it.";
+    const PASSED: &str = "The nodes converged on one leader, and every other node followed it.";
     const UNTESTED: &str = "not every node reported its final state";
 
     fn on_call(&mut self, call: &Call<'_>, _: &mut Run) {
@@ -196,11 +199,11 @@ impl Check for Settled {
         run.tested += 1;
         if !self.has_converged(run) {
             let states = self.0.iter().map(|(node, (state, term, _))| {
-                format!("{node} {state} in term {}", term.unwrap_or_default())
+                format!("{node} ({state}, term {})", term.unwrap_or_default())
             });
             let summary = format!(
-                "No agreed leader: the final states are {}. Expected one leader, and followers in \
-                 its term.",
+                "No agreement on a leader: the final states are {}. Expected one leader, with all \
+                 other nodes following it in the same term.",
                 states.collect::<Vec<_>>().join(", ")
             );
             let ops = self.0.values().map(|(.., op)| op);

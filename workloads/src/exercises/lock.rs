@@ -46,11 +46,14 @@ impl Node {
         others.find_map(|name| {
             let peer = self.peers.get(name).unwrap_or(&silent);
             if !(peer.reply.as_ref()).is_some_and(|reply| is_later(reply, request)) {
-                return Some(format!("without a reply from {name} later than ts {time}"));
+                return Some(format!(
+                    "without a reply from {name} with a timestamp later than \
+                    {time}"
+                ));
             }
             let open = peer.requests.get(peer.releases)?;
             is_later(time, Some(open)).then(|| {
-                format!("with ts {time}, before {name} released its request with ts {open}")
+                format!("with ts {time}, before {name} released its earlier request (ts {open})")
             })
         })
     }
@@ -58,8 +61,9 @@ impl Node {
 
 impl Check for Permission {
     const NAME: &str = "permission";
-    const PASSED: &str = "Nodes entered only with all replies, and in the order of their requests.";
-    const UNTESTED: &str = "no node entered while there were other nodes";
+    const PASSED: &str =
+        "Nodes acquired the lock in request order and only after all peers had replied.";
+    const UNTESTED: &str = "no node acquired the lock in a cluster of two or more nodes";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
         if !call.op.is_ok() || call.op.invocation.f != "acquire" || run.nodes.len() == 1 {
@@ -68,7 +72,7 @@ impl Check for Permission {
         run.tested += 1;
         let (name, node) = (call.node(), self.0.entry(call.node().into()).or_default());
         if let Some(obstacle) = node.obstacle(run.nodes.iter().filter(|other| *other != name)) {
-            let summary = format!("No permission: {name} entered {obstacle}.");
+            let summary = format!("Lock acquired too early: {name} acquired the lock {obstacle}.");
             run.findings.add(|| call.anomaly(summary));
         }
         node.used.clone_from(&node.request);

@@ -10,6 +10,7 @@ use checker::run::Anomaly;
 
 use super::{Call, Check, Run, SECOND_NS, TOLERANCE_NS, seconds};
 use crate::pattern::text_of;
+use crate::words::counted;
 
 /// The longest second of a bucket whose timer is late, or that rounds elapsed time down.
 const SLOW_SECOND_NS: u64 = SECOND_NS + TOLERANCE_NS;
@@ -57,7 +58,7 @@ pub(super) struct Limit(BTreeMap<String, Allowed>);
 
 impl Check for Limit {
     const NAME: &str = "limit";
-    const PASSED: &str = "No address exceeded its rate and burst.";
+    const PASSED: &str = "No address exceeded its rate limit.";
     const UNTESTED: &str = "no request was allowed";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
@@ -76,7 +77,7 @@ impl Check for Limit {
             let (node, policy) = (call.node(), policy(run));
             run.findings.add(|| {
                 call.anomaly(format!(
-                    "Limit exceeded: {node} allowed {count} requests of {address} within \
+                    "Limit exceeded: {node} allowed {count} requests from {address} within \
                      {span_s:.3} s, but the limit is {policy}."
                 ))
             });
@@ -130,11 +131,11 @@ fn early_refusal(call: &Call<'_>, allowed: &Allowed, policy: &str) -> Anomaly {
         allowed.0.len() - allowed.0.partition_point(is_older)
     });
     call.anomaly(format!(
-        "Refused below the limit: {} refused {} although it had tokens left. The limit is {policy}. \
-         It had allowed {} requests in the last second, and {} in the last 3 s.",
+        "Unexpected refusal: {} refused a request from {}, which still had tokens. The limit is \
+         {policy}. The node had allowed {} in the past second and {} in the past 3 seconds.",
         call.node(),
         text_of(&call.request["address"]),
-        counts[0],
+        counted(counts[0], "request"),
         counts[1]
     ))
 }

@@ -18,7 +18,7 @@ pub(super) struct Counts {
 impl Check for Counts {
     const NAME: &str = "counts";
     const PASSED: &str = "Every event advanced the clock by one.";
-    const UNTESTED: &str = "no event got a time";
+    const UNTESTED: &str = "no event was assigned a time";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
         if call.op.is_fail() {
@@ -86,7 +86,10 @@ impl Check for Listed {
         } else if call.op.is_ok() {
             run.tested += 1;
             if let Some(violation) = self.violation(call, run) {
-                let summary = format!("Wrong list: the status of {} {violation}.", call.node());
+                let summary = format!(
+                    "Wrong node list: {}'s status response {violation}.",
+                    call.node()
+                );
                 run.findings.add(|| call.anomaly(summary));
             }
         }
@@ -116,7 +119,7 @@ impl Check for Spread {
         let owner = text_of(&call.response["node"]);
         if call.op.is_ok() && !run.nodes.contains(&owner) {
             let summary = format!(
-                "Unknown owner: {} named {owner:?}, not a node.",
+                "Unknown owner: {} returned {owner:?}, which is not a node.",
                 call.node()
             );
             run.findings.add(|| call.anomaly(summary));
@@ -138,9 +141,9 @@ impl Check for Spread {
             if !(min..=max).contains(&owned) {
                 run.findings.add(|| {
                     anomaly(format!(
-                        "Uneven spread: {node} owns {owned} of {keys} keys, expected {min} to \
-                         {max}. Give each node at least fifty points, and use a well-mixed hash \
-                         such as SHA-256."
+                        "Uneven distribution: {node} owns {owned} of {keys} keys, expected {min} \
+                         to {max}. Give each node at least 50 points on the ring, and use a \
+                         well-mixed hash such as SHA-256."
                     ))
                 });
             }
@@ -158,7 +161,7 @@ pub(super) struct Commits(u64);
 impl Check for Commits {
     const NAME: &str = "commits";
     const PASSED: &str = "Enough transactions committed.";
-    const UNTESTED: &str = "no transaction ended";
+    const UNTESTED: &str = "no transaction completed";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
         run.tested += u64::from(call.op.is_ok());
@@ -170,8 +173,8 @@ impl Check for Commits {
         if commits < all / COMMIT_ONE_IN && !run.is_unreliable {
             run.findings.add(|| {
                 anomaly(format!(
-                    "Too many aborts: {commits} of {all} transactions committed without faults, \
-                     expected at least one in {COMMIT_ONE_IN}."
+                    "Too many aborts: {commits} of {all} transactions committed in a run without \
+                     faults, expected at least one in {COMMIT_ONE_IN}."
                 ))
             });
         }

@@ -35,7 +35,9 @@ impl Saga {
         }
         let mut later = steps[index + 1..].iter();
         let kept = later.find(|other| self.done.contains(other) && !self.undone.contains(other))?;
-        Some(format!("undo {step} before the later step {kept}"))
+        Some(format!(
+            "undo {step} before the later step {kept} was undone"
+        ))
     }
 
     /// Returns the reason why the result of `call` is wrong, if it is.
@@ -45,13 +47,13 @@ impl Saga {
             // A coordinator may give up on a node that it cannot reach.
             return match (run.is_unreliable, amount > MAX_AMOUNT) {
                 (true, _) => None,
-                (false, false) => Some(format!("an amount of {amount} can be charged")),
+                (false, false) => Some(format!("a charge of {amount} should have succeeded")),
                 (false, true) => (!self.asked.contains(&"charge".into()))
-                    .then(|| "no other node was asked to charge".to_owned()),
+                    .then(|| "no other node was asked to run the charge step".to_owned()),
             };
         }
         if amount > MAX_AMOUNT {
-            return Some(format!("an amount of {amount} cannot be charged"));
+            return Some(format!("a charge of {amount} should have failed"));
         }
         if let Some(step) = self.undone.first() {
             return Some(format!("step {step} was undone"));
@@ -64,8 +66,9 @@ impl Saga {
 
 impl Check for Steps {
     const NAME: &str = "steps";
-    const PASSED: &str = "Steps were done and undone in order, and every result matched them.";
-    const UNTESTED: &str = "no saga ended";
+    const PASSED: &str = "Steps were executed and undone in order, and every saga's result was \
+        consistent with its steps.";
+    const UNTESTED: &str = "no saga completed";
 
     fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
         let id = canonical(&call.request["saga"]);
@@ -107,7 +110,7 @@ impl Check for Steps {
         let is_ordered = kind == "do" || kind == "undo" && !run.is_unreliable;
         if let Some(action) = saga.check_order(&kind, step, steps).filter(|_| is_ordered) {
             let summary = format!(
-                "Wrong order: in saga {id}, {} asked to {action}.",
+                "Wrong order: in saga {id}, {} sent a request to {action}.",
                 message.src
             );
             run.findings.add(|| message_anomaly(message, None, summary));

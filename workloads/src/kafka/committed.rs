@@ -59,11 +59,13 @@ impl Commits {
                 continue;
             };
             findings.add(|| {
-                let asked = asked.map_or("any".to_owned(), |asked| format!("more than {asked}"));
+                let asked = asked.map_or("any offset".to_owned(), |asked| {
+                    format!("an offset above {asked}")
+                });
                 let text = format!(
-                    "{} lists {listed} as the committed offset of key {key:?}, but no client had \
-                     committed {asked}. A consumer that resumes there never gets the message at \
-                     offset {offset}.",
+                    "Uncommitted offset on key {key:?}: {} listed {listed} as the committed \
+                     offset, but no client had committed {asked}. A consumer that resumes from the \
+                     listed offset would miss the message at offset {offset}.",
                     answer.node
                 );
                 witnessed(Anomaly::new("uncommitted-offset", text), &[message, answer])
@@ -79,10 +81,11 @@ impl Commits {
 
     fn lost(&self, key: &str) -> Option<Anomaly> {
         let ((closed, commit), (listed, answer)) = (self.closed.as_ref()?, self.listed.as_ref()?);
-        let listed = listed.map_or("leaves the key out".to_owned(), |it| format!("lists {it}"));
+        let listed = listed.map_or("omitted the key".to_owned(), |it| format!("listed {it}"));
         let text = format!(
-            "{} acknowledged the commit of offset {closed} of key {key:?}, but no node ever lists \
-             it: {} {listed}. A consumer that takes the key over processes its messages again.",
+            "Lost commit on key {key:?}: {} acknowledged the commit of offset {closed}, but no \
+             node ever listed it ({} {listed}). A consumer that takes over the key would process \
+             the same messages again.",
             commit.node, answer.node
         );
         Some(witnessed(
@@ -163,7 +166,13 @@ impl Monitor for CommittedCheck {
         findings.extend(lost.filter_map(|(key, commits)| commits.lost(key)));
         let tested = ended.filter(|(_, commits)| commits.listed.is_some());
         findings
-            .into_result(NAME, "Commits are kept, and nothing else is listed.")
-            .if_tested(tested.count() as u64, "no commit was read back in the end")
+            .into_result(
+                NAME,
+                "No commit was lost, and only committed offsets were listed.",
+            )
+            .if_tested(
+                tested.count() as u64,
+                "no commit was read back at the end of the run",
+            )
     }
 }

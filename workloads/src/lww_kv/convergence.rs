@@ -173,13 +173,13 @@ impl Monitor for ConvergenceCheck {
         let result = if judged.findings.is_empty() && !judged.undecided.is_empty() {
             let nodes: Vec<&str> = judged.undecided.into_iter().collect();
             let what = format!(
-                "{} did not answer all final requests, so it cannot be told whether the nodes agree.",
+                "Could not check convergence: {} did not respond to all final requests.",
                 nodes.join(", ")
             );
             CheckResult::unknown(self.name(), what)
         } else {
             let otherwise =
-                format!("In the end all nodes returned the newest entry of all {keys} keys.");
+                format!("All nodes converged on the newest entry of every key ({keys} in total).");
             judged.findings.into_result(self.name(), &otherwise)
         };
         result
@@ -221,7 +221,7 @@ fn lost_later(acknowledged: &[Acknowledged], winner: &Entry) -> u64 {
 
 fn describe(key: &str, has: Option<&Entry>) -> String {
     has.map_or_else(
-        || format!("nothing for {key:?}"),
+        || format!("no entry for {key:?}"),
         |entry| format!("{key:?} = {entry}"),
     )
 }
@@ -234,8 +234,8 @@ fn lost(
     best: &Acknowledged,
 ) -> Anomaly {
     let what = format!(
-        "In the end no node returns {}, the newest entry acknowledged for {key:?} (line {}); \
-         {node} has {}. The entry with the greatest timestamp must win on every node.",
+        "Lost write on key {key:?}: no final read returned {}, the newest acknowledged entry (op \
+         {}). {node} has {}. The entry with the highest timestamp must win on every node.",
         best.entry,
         best.begin + 1,
         describe(key, has),
@@ -254,14 +254,14 @@ fn diverged(
 ) -> Anomaly {
     let tied = has.is_some_and(|has| has.ts == entry.ts);
     let hint = if tied {
-        "When timestamps are equal, decide by something that is the same everywhere, for example \
-         keep the greater value."
+        "Break timestamp ties with a rule that is the same on every node, such as keeping the \
+         greater value."
     } else {
-        "On merge keep the entry with the greater timestamp; nodes that replicate themselves must \
-         repeat what may have been lost."
+        "When merging, keep the entry with the higher timestamp. If nodes replicate to each other, \
+         they must resend entries that may have been lost."
     };
     let what = format!(
-        "In the end {} has {}, but {} has {}. {hint}",
+        "Replicas diverged: in the final reads, {} has {}, but {} has {}. {hint}",
         op.invocation.node,
         describe(key, has),
         other.invocation.node,

@@ -93,8 +93,8 @@ impl Overwrites {
             .or(old.filter(|old| old.ts >= write.ts));
         let anomaly = winner.map(|earlier| {
             let summary = format!(
-                "A later write does not win on key {key:?}: {}. Expected a greater timestamp, \
-                 because no clock was skewed. Stamp each write with the current time.",
+                "Later write lost on key {key:?}: {}. The later write should have a higher \
+                 timestamp because no clock was skewed. Stamp each write with the current time.",
                 describe(earlier, &write),
             );
             lost_overwrite(summary, op, [earlier.op])
@@ -117,7 +117,7 @@ impl Overwrites {
         (earlier.end_ns + TIE_WINDOW_NS < later.start_ns).then(|| {
             let summary = format!(
                 "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}. \
-                 Let a write replace the stored value, or use a finer clock.",
+                 Overwrite the stored value on every write, or use a higher-resolution clock.",
                 describe(earlier, later),
                 later.value,
             );
@@ -135,7 +135,7 @@ fn describe(earlier: &Write, later: &Write) -> String {
         let Write {
             node, value, ts, ..
         } = write;
-        format!("{node} wrote {value} with ts {ts} (line {})", write.op + 1)
+        format!("{node} wrote {value} with ts {ts} (op {})", write.op + 1)
     };
     let gap_ms = (later.start_ns - earlier.end_ns) / 1_000_000;
     format!("{}, and {gap_ms} ms later {}", one(earlier), one(later))

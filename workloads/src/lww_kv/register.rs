@@ -10,6 +10,7 @@ use super::ledger::{Floor, Ledger, answered, key_of};
 use super::overwrites::Overwrites;
 use crate::Event;
 use crate::monitor::Monitor;
+use crate::words::counted;
 
 /// Codes that say nothing about the key: the node does not serve the request at all.
 const REFUSALS: &[i64] = &[0, 11];
@@ -69,14 +70,14 @@ impl Monitor for RegisterCheck {
 
     fn finish(&mut self) -> CheckResult {
         let otherwise = format!(
-            "All {} answered reads returned a written value with its timestamp, none older than \
-             what the node had before.",
-            self.reads
+            "Every read returned a written value with its timestamp, and none was stale ({} \
+             checked).",
+            counted(self.reads, "read")
         );
         let findings = std::mem::take(&mut self.findings);
         findings
             .into_result(self.name(), &otherwise)
-            .if_tested(self.reads, "no kv_read was answered with a value")
+            .if_tested(self.reads, "no kv_read returned a value")
             .with_figure("reads", self.reads)
     }
 }
@@ -114,8 +115,8 @@ impl RegisterCheck {
         let wrong = !REFUSALS.contains(&code) && self.ledger.register(key).is_untouched();
         wrong.then(|| {
             let what = format!(
-                "{} answered kv_read of {key:?} with error {code}; nobody ever wrote that key, so \
-                 error 20 (key does not exist) was expected.",
+                "Wrong error on key {key:?}: {} returned error {code} for kv_read, expected error \
+                 20 (key does not exist). The key was never written.",
                 op.invocation.node
             );
             Anomaly::new("missing-key", what).with_op(op)
@@ -126,8 +127,9 @@ impl RegisterCheck {
 fn contradicted(op: &Operation, shown: &Timestamp) -> Anomaly {
     let ts = answered(op).map(|entry| entry.ts.to_string());
     let what = format!(
-        "{} acknowledged the write of {} to {:?} with ts {}, but a read had shown that value with \
-         ts {shown} already. Take the time once, store it, and answer what was stored.",
+        "Wrong timestamp: {} acknowledged the write of {} to key {:?} with ts {}, but a read had \
+         already returned that value with ts {shown}. Read the clock once, then store and return \
+         that same timestamp.",
         op.invocation.node,
         op.invocation.value,
         key_of(&op.invocation),
@@ -139,8 +141,8 @@ fn contradicted(op: &Operation, shown: &Timestamp) -> Anomaly {
 fn not_missing(op: &Operation) -> Anomaly {
     let value = op.completion.value.get("value").unwrap_or(&Value::Null);
     let what = format!(
-        "{} answered kv_read of {:?} with the value {value}, which nobody ever wrote; for a key \
-         that is not there error 20 (key does not exist) was expected. Look whether the key is in the store before answering.",
+        "Unexpected value: {} returned {value} for kv_read of key {:?}, expected error 20 (key \
+         does not exist). Check that the key is in the store before responding.",
         op.invocation.node,
         key_of(&op.invocation),
     );
@@ -153,8 +155,8 @@ fn unexplained(op: &Operation, entry: &Entry, misread: &Misread<Timestamp>) -> A
     match misread {
         Misread::Phantom => {
             let what = format!(
-                "{node} answered kv_read of {key:?} with {entry}, but nobody wrote that value to \
-                 that key."
+                "Unexpected value on key {key:?}: kv_read on {node} returned {entry}, which was \
+                 never written to that key."
             );
             Anomaly::new("phantom-value", what).with_op(op)
         }
@@ -164,9 +166,9 @@ fn unexplained(op: &Operation, entry: &Entry, misread: &Misread<Timestamp>) -> A
         } => {
             let line = write + 1;
             let what = format!(
-                "{node} answered kv_read of {key:?} with {entry}, but line {line} wrote that \
-                 value with ts {expected}. A value keeps the timestamp of its write for ever, also \
-                 when it is merged."
+                "Wrong timestamp on key {key:?}: kv_read on {node} returned {entry}, but op \
+                 {line} wrote that value with ts {expected}. A value must keep its original \
+                 timestamp, even when it is merged."
             );
             let mut anomaly = Anomaly::new("wrong-timestamp", what).with_op(op);
             anomaly.ops.push(*write);
@@ -178,24 +180,22 @@ fn unexplained(op: &Operation, entry: &Entry, misread: &Misread<Timestamp>) -> A
 /// A node answers an entry that is older than one it had.
 fn backwards(op: &Operation, entry: &Entry, floor: &Floor, merged: bool) -> Anomaly {
     let told = format!(
-        "{} answered kv_read of {:?} with {entry}, but line {} ({}) had shown that it has {} \
-         (ts {}).",
-        op.invocation.node,
+        "Stale read on key {:?}: kv_read on {} returned {entry}, but op {} ({}) showed that the \
+         node already had {} (ts {}).",
         key_of(&op.invocation),
+        op.invocation.node,
         floor.op + 1,
         floor.f,
         floor.value,
         floor.ts,
     );
     let (kind, why) = if merged {
-        let why = "A merge must never move a key back in time: keep the entry with the greater \
-                   timestamp.";
+        let why = "A merge must keep the entry with the higher timestamp.";
         ("backwards-merge", why)
     } else {
-        let why = "An entry must never be replaced by an older one, whoever sends it. If the node's \
-                   clock had gone back: a write needs a greater timestamp than what it replaces, \
-                   whatever the clock shows. If the node was killed in between: it must find its \
-                   data again in its working directory.";
+        let why = "Never replace an entry with an older one. A write needs a higher timestamp \
+                   than the entry it replaces, even if the clock jumps back. To survive a crash, a \
+                   node must save its data in its working directory.";
         ("lost-write", why)
     };
     let what = format!("{told} {why}");
@@ -205,11 +205,11 @@ fn backwards(op: &Operation, entry: &Entry, floor: &Floor, merged: bool) -> Anom
 /// A node says that a key does not exist although it had it.
 fn vanished(op: &Operation, floor: &Floor) -> Anomaly {
     let what = format!(
-        "{} answered kv_read of {:?} with error 20, but line {} ({}) had shown that it has {} \
-         (ts {}). If the node was killed in between: it must find its data again in its working \
+        "Lost write on key {:?}: kv_read on {} returned error 20, but op {} ({}) showed that the \
+         node already had {} (ts {}). To survive a crash, a node must save its data in its working \
          directory.",
-        op.invocation.node,
         key_of(&op.invocation),
+        op.invocation.node,
         floor.op + 1,
         floor.f,
         floor.value,

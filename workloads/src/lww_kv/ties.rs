@@ -9,6 +9,7 @@ use super::entry::{Entry, Timestamp};
 use super::keys::is_tie;
 use super::ledger::{answered, key_of, merged};
 use crate::monitor::Monitor;
+use crate::words::counted;
 
 /// The check's name.
 pub(super) const NAME: &str = "ties";
@@ -74,8 +75,8 @@ impl Monitor for TiesCheck {
             }
         }
         let otherwise = format!(
-            "All nodes kept the same entry wherever two had the same timestamp ({} keys).",
-            self.tied.len()
+            "All nodes broke timestamp ties the same way ({} checked).",
+            counted(self.tied.len(), "key")
         );
         let findings = std::mem::take(&mut self.findings);
         findings
@@ -150,9 +151,9 @@ fn differently(
 ) -> Anomaly {
     let same = op.invocation.node == first.invocation.node;
     let what = format!(
-        "Two entries for {:?} have the same ts {ts}: {} keeps {winner} (line {}), but {}{} keeps \
-         {} (line {}). When timestamps are equal, decide by something that is the same \
-         everywhere and stands in the entry, for example keep the greater value.",
+        "Inconsistent tie-break on key {:?}: of two entries with ts {ts}, {} kept {winner} (op \
+         {}), but {}{} kept {} (op {}). Break ties based only on the entries' contents, for \
+         example by keeping the greater value.",
         key_of(&op.invocation),
         first.invocation.node,
         first.invocation.index + 1,

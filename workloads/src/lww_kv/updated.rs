@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::entry::Entry;
 use super::ledger::{Floor, Ledger, merged};
 use crate::monitor::Monitor;
+use crate::words::counted;
 
 /// See the module. An entry is certainly old if the node has shown something at least as new, and
 /// certainly new if it is newer than all that anybody ever tried to write; between these the count
@@ -59,13 +60,14 @@ impl Monitor for UpdatedCheck {
 
     fn finish(&mut self) -> CheckResult {
         let otherwise = format!(
-            "All {} merges counted what they changed ({} of them could be checked exactly).",
-            self.merges, self.exact
+            "Every merge returned a valid `updated` count ({}, {} checked against an exact value).",
+            counted(self.merges, "merge"),
+            self.exact
         );
         let findings = std::mem::take(&mut self.findings);
         findings
             .into_result(self.name(), &otherwise)
-            .if_tested(self.merges, "no kv_merge was answered")
+            .if_tested(self.merges, "no kv_merge succeeded")
             .with_figure("merges", self.merges)
             .with_figure("entries_merged", self.merged)
             .with_figure("entries_updated", self.updated)
@@ -125,8 +127,7 @@ fn miscounted(
     let why = if answer > most {
         old.first().map(|(key, floor)| {
             format!(
-                "For {key:?} the node already had {} (ts {}, line {}), so the entry changes \
-                 nothing.",
+                "The node already had {key:?} = {} (ts {}, op {}), so that entry changes nothing.",
                 floor.value,
                 floor.ts,
                 floor.op + 1
@@ -134,11 +135,12 @@ fn miscounted(
         })
     } else {
         new.first()
-            .map(|key| format!("The entry for {key:?} is newer than all written before."))
+            .map(|key| format!("The entry for {key:?} is newer than all earlier writes."))
     };
     let what = format!(
-        "{} answered updated {answer} to the merge of {}; expected {expected}. {} Count only \
-         entries whose timestamp is greater than the stored one, or whose key is new.",
+        "Wrong merge count: {} returned updated {answer} for the merge of {}, expected \
+         {expected}. {} Count an entry only if its key is new or its timestamp is higher than the \
+         stored one.",
         op.invocation.node,
         shortened(&op.invocation.value),
         why.unwrap_or_default(),

@@ -47,11 +47,11 @@ pub(crate) fn passes_history(
 ) -> Option<&'static str> {
     match guarantee.model {
         ModelKind::GSet => histories::set_full(history)
-            .then_some("it only looks for each element in the last read of all nodes together"),
+            .then_some("it only requires each element to appear in the last read across all nodes"),
         ModelKind::Counter => histories::final_sums(history)
-            .then_some("it only judges final reads, and takes every error for a timeout"),
+            .then_some("it checks only final reads and treats every error as a timeout"),
         ModelKind::Kv => histories::without_null_reads(guarantee, settings, history)
-            .then_some("it ignores reads that answer null or error 20"),
+            .then_some("it ignores reads that return null or error 20"),
         _ => None,
     }
 }
@@ -71,15 +71,15 @@ fn passes(check: &CheckResult, workload: &str, stats: &Stats) -> Option<String> 
         "malformed-reply",
     ];
     let why = match check.name.as_str() {
-        "protocol" if has_only(&unreadable) => "it takes an answer that does not fit for none",
+        "protocol" if has_only(&unreadable) => "it treats a malformed response as no response",
         "progress" if may_time_out && has_only(&["no-answer", "stuck"]) => {
-            "one answer to each kind of request is enough there"
+            "it requires only one response to each kind of request"
         }
-        SIDE_CHANNEL => "its nodes may share files",
-        crate::cas::NAME => "it ignores operations that failed",
+        SIDE_CHANNEL => "it allows nodes to share files",
+        crate::cas::NAME => "it ignores failed operations",
         "committed-offsets" => "its clients never use committed offsets",
         ISOLATION if workload == "txn-rw-register" && has_only(&["thin-air-read"]) => {
-            "it lets a register read anything, such as 0 for null"
+            "it allows a register read to return any value, such as 0 instead of null"
         }
         _ => check.figures.get(PASSES)?.as_str()?,
     };
@@ -110,19 +110,20 @@ pub(crate) fn compare(checks: &mut [CheckResult], workload: &str, is_lenient: bo
         let Some(why) = why else { continue };
         if is_lenient {
             check.summary = format!(
-                "Warning: {} Maelstrom passes this, because {why}. --strict fails it.",
+                "Warning: {} Maelstrom accepts this because {why}. Use --strict to treat it as a \
+                 failure.",
                 check.summary
             );
             (check.verdict, check.anomalies) = (Verdict::Valid, Vec::new());
             if check.name == ISOLATION {
                 check.verdict = Verdict::Unknown;
-                check
-                    .summary
-                    .insert_str(0, "Cycles are not looked for yet. ");
+                check.summary.insert_str(0, "Cycles were not checked. ");
             }
         } else if passes_all {
-            check.summary +=
-                &format!(" Maelstrom would pass this, because {why}; --lenient judges as it does.");
+            check.summary += &format!(
+                " Maelstrom would pass this because {why}. Use --lenient to apply Maelstrom's \
+                 rules."
+            );
         }
         check.figures.insert(PASSES.to_owned(), why.into());
     }

@@ -55,20 +55,25 @@ impl Source {
     /// # Errors
     /// What to write instead.
     pub(super) fn of(value: &Value) -> Result<Self, String> {
-        let text = match (value, value.get("mostly"), value.get("seldom")) {
-            (Value::String(text), ..) => text.as_str(),
-            (Value::Array(all), ..) if !all.is_empty() => return Ok(Self::OneOf(all.clone())),
-            (Value::Array(_), ..) => return Err("there is nothing to choose from".to_owned()),
-            _ if value.get("cycle").is_some() => return Self::cycle(value),
-            (_, Some(mostly), Some(seldom)) => {
-                return Ok(Self::Mostly(Box::new([
-                    Self::of(mostly)?,
-                    Self::of(seldom)?,
-                ])));
-            }
-            (_, None, None) => return Ok(Self::Always(value.clone())),
-            _ => return Err("write both, as in { mostly = \"int\", seldom = \"null\" }".to_owned()),
-        };
+        let text =
+            match (value, value.get("mostly"), value.get("seldom")) {
+                (Value::String(text), ..) => text.as_str(),
+                (Value::Array(all), ..) if !all.is_empty() => return Ok(Self::OneOf(all.clone())),
+                (Value::Array(_), ..) => return Err("the list of choices is empty".to_owned()),
+                _ if value.get("cycle").is_some() => return Self::cycle(value),
+                (_, Some(mostly), Some(seldom)) => {
+                    return Ok(Self::Mostly(Box::new([
+                        Self::of(mostly)?,
+                        Self::of(seldom)?,
+                    ])));
+                }
+                (_, None, None) => return Ok(Self::Always(value.clone())),
+                _ => return Err(
+                    "both `mostly` and `seldom` are required, as in { mostly = \"int\", seldom = \
+                     \"null\" }"
+                        .to_owned(),
+                ),
+            };
         let range = text.split_once("..");
         let range = range.and_then(|(low, high)| Some((low.parse().ok()?, high.parse().ok()?)));
         match (text, range) {
@@ -81,11 +86,11 @@ impl Source {
             ("null", _) => Ok(Self::Always(Value::Null)),
             (_, Some((low, high))) if low <= high => Ok(Self::Range(low, high)),
             _ if text.contains('{') => Err(format!(
-                "a source has no variables: write \"{text}\" into the message itself"
+                "a value source cannot contain variables: put \"{text}\" in the message instead"
             )),
             _ => Err(format!(
-                "`{text}` is no source of values: write \"int\", \"text\", \"count\", \"seen\", \
-                 \"1..9\", or a list to choose from, as in [\"{text}\"]"
+                "unknown value source `{text}`: expected \"int\", \"text\", \"count\", \"seen\", \
+                 a range such as \"1..9\", or a list of choices such as [\"{text}\"]"
             )),
         }
     }

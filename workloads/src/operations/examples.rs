@@ -39,7 +39,7 @@ impl Operations {
                 answers,
             };
             all.push(rpc(
-                "The first message has more fields than usual.",
+                "In this workload, `init` has additional fields.",
                 &exchange,
                 &given,
             ));
@@ -54,7 +54,7 @@ impl Operations {
             let known = self.example_of(op, given.clone());
             all.push(rpc(op.doc, &op.exchange, &known));
             if let Some(invoke) = op.poll.clone() {
-                let doc = "Asked again and again after an answer that says `not_yet`.";
+                let doc = "The client repeats this request after a `not_yet` response.";
                 all.push(rpc(
                     doc,
                     &Exchange {

@@ -11,19 +11,19 @@ use crate::pattern::written::{message, pattern, several, template};
 use crate::pattern::{Known, Name, Pattern, text_of};
 use crate::toml_file::At;
 
-/// A request and its answers, as they are written.
+/// A request and its possible responses.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
 pub(crate) struct WrittenExchange {
-    /// The request. One in HTTP has `method`, `path`, `headers` and `body`.
+    /// The request. An HTTP request has `method`, `path`, `headers` and `body`.
     pub(super) invoke: Option<Value>,
-    /// The answer, or a list of answers, that says: it happened. One in HTTP has `status`,
-    /// `headers` and `body`.
+    /// The response, or list of responses, meaning that the operation succeeded. An HTTP response
+    /// has `status`, `headers` and `body`.
     ok: Option<Value>,
-    /// It did not happen.
+    /// The responses meaning that the operation definitely failed.
     fail: Option<Value>,
-    /// It may have happened.
+    /// The responses meaning that the outcome is indeterminate.
     info: Option<Value>,
-    /// It has not happened yet.
+    /// The responses meaning that the operation is still pending.
     not_yet: Option<Value>,
 }
 
@@ -109,7 +109,8 @@ impl WrittenExchange {
             if written.is_some_and(|written| several(written).is_empty()) {
                 at.error(
                     key,
-                    "no answer fits an empty list: write {} for any of the usual type",
+                    "an empty list matches no response: use {} to match any response of the \
+                     default type",
                 );
             }
             for written in written.into_iter().flat_map(several) {
@@ -124,14 +125,14 @@ impl WrittenExchange {
                 if answer.contains_key("in_reply_to") || answer.contains_key("msg_id") {
                     at.error(
                         key,
-                        "`in_reply_to` and `msg_id` differ in each answer: leave them out",
+                        "`in_reply_to` and `msg_id` change with every response: remove them",
                     );
                 }
                 let answer = pattern(at, key, answer);
                 if let Some((other, _)) = answers.iter().find(|(_, known)| *known == answer) {
                     let error = format!(
-                        "this fits the same answers as `{}`: say in both what is different, such \
-                         as granted = true and granted = false",
+                        "this pattern matches the same responses as `{}`: add a field that \
+                         distinguishes them, such as granted = true and granted = false",
                         other.key()
                     );
                     at.error(key, error);
@@ -159,15 +160,15 @@ pub(super) fn request(at: &mut At<'_, '_>, key: &str, written: &Value) -> Patter
             &["method", "path", "headers", "body"],
         );
         if text("method").is_empty() || !text("method").chars().all(|c| c.is_ascii_uppercase()) {
-            at.error(key, "expected a `method` in capitals, such as \"POST\"");
+            at.error(key, "expected an uppercase `method`, such as \"POST\"");
         }
         if !text("path").starts_with('/') || !text("path").chars().all(|c| c.is_ascii_graphic()) {
             at.error(key, "expected a `path` such as \"/kv/{key}\"");
         }
     } else if !request.example(&Known::default())["type"].is_string() {
-        at.error(key, "a message needs a `type`, which is a text");
+        at.error(key, "a message needs a `type` field with a string value");
     } else if request.field("msg_id").is_some() {
-        at.error(key, "`msg_id` is given by Splitbrain: leave it out");
+        at.error(key, "Splitbrain sets `msg_id`: remove it");
     }
     request
 }
@@ -186,7 +187,7 @@ fn http_answer(at: &mut At<'_, '_>, meaning: Meaning, answer: &mut Map<String, V
     }
     match meaning {
         Meaning::Ok => _ = answer.entry("status").or_insert("{_: 200..299}".into()),
-        Meaning::NotYet => at.error("not_yet", "clients in HTTP ask once: write `info` instead"),
+        Meaning::NotYet => at.error("not_yet", "HTTP clients do not poll: use `info` instead"),
         _ => {}
     }
 }
@@ -200,11 +201,7 @@ fn only<'a>(
     if let Some(name) = names.find(|name| !known.contains(name)) {
         at.error(
             key,
-            unknown(
-                &format!("part of `{key}` in HTTP,"),
-                name,
-                known.iter().copied(),
-            ),
+            unknown(&format!("HTTP `{key}` field"), name, known.iter().copied()),
         );
     }
 }

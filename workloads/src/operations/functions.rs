@@ -224,7 +224,7 @@ pub(super) fn function_named(model: ModelKind, f: &str) -> Result<Function, Stri
         f
     };
     let all = functions(model).iter().copied();
-    let what = format!("function of a {}", model.word());
+    let what = format!("{} function", model.word());
     let found = all.clone().find(|function| function.f == f);
     found.ok_or_else(|| unknown(&what, f, all.map(|function| function.f)))
 }

@@ -37,8 +37,8 @@ impl Operations {
             );
         }
         if written.is_empty() && !file.has_errors() {
-            let error = "nothing is asked: name a model, or write [op.NAME] with the message that \
-                         a client sends";
+            let error = "the workload has no operations: set `model`, or add an [op.NAME] table \
+                         with the request that clients send";
             file.error(0..0, error);
         }
         let ops = written
@@ -87,11 +87,13 @@ impl Operations {
         if let Some(Function { f, .. }) = telling.find(|function| count(function.f) == 0) {
             at.error(
                 "model",
-                format!("nothing is ever read, so nothing can be judged: add [op.{f}]"),
+                format!(
+                    "the workload has no read operation, so nothing can be checked: add [op.{f}]"
+                ),
             );
         } else if count("release") != count("acquire") {
-            let error = "a lock is given back in one way: write an [op.release] for each \
-                         [op.acquire], with expires_ms = 100 if it is a lease";
+            let error = "each [op.acquire] needs exactly one [op.release] (for a lease, add \
+                         expires_ms = 100 to the release)";
             at.error("model", error);
         }
         if let (Some(with), Some(without)) = (
@@ -99,8 +101,8 @@ impl Operations {
             own().find(|op| !op.has_key()),
         ) {
             let error = format!(
-                "`{}` has a {{key}} and `{}` has none, so they work on different objects: write \
-                 \"{{key}}\" in both, or in neither",
+                "`{}` has a {{key}} but `{}` does not, so they operate on different objects: use \
+                 \"{{key}}\" in both or in neither",
                 with.name, without.name
             );
             file.at(&format!("op.{}", without.name))
@@ -117,7 +119,9 @@ fn check_given(at: &mut At<'_, '_>, key: &str, template: &Pattern) {
     {
         at.error(
             key,
-            format!("{{{name}}} is not known here, only {{node}}, {{nodes}} and {{topology}}"),
+            format!(
+                "{{{name}}} is not available here: expected {{node}}, {{nodes}} or {{topology}}"
+            ),
         );
     }
 }
@@ -142,8 +146,11 @@ impl WrittenOp {
         };
         let f = self.f.as_deref().unwrap_or(name);
         let function = model.and_then(|model| {
-            let more = ". Name one, as in f = \"read\", or write model = \"none\", if it shall only be asked";
-            function_named(model, f).map_err(|error| at.error("f", (error + more).replace("?.", "?"))).ok()
+            let more = ". Set the function, as in f = \"read\", or set model = \"none\" to send \
+                        the request without checking it";
+            function_named(model, f)
+                .map_err(|error| at.error("f", (error + more).replace("?.", "?")))
+                .ok()
         });
         let [invoke, ok] = function.map_or([json!({"type": name}), json!({})], |function| {
             [function.invoke, function.ok].map(|text| serde_json::from_str(text).expect("JSON"))
@@ -183,19 +190,19 @@ impl WrittenOp {
         if op.expires_ns.is_some() && !op.is("release") {
             at.error(
                 "expires_ms",
-                "only the `release` of a lock can happen by itself",
+                "`expires_ms` applies only to the `release` of a lock",
             );
         }
         if op.is("release") && op.share < 1.0 {
             at.error(
                 "share",
-                "every lock that was acquired is released: leave it out",
+                "clients release every lock that they acquire: remove `share`",
             );
         }
         if op.poll.is_some() && !at.has("not_yet") {
             at.error(
                 "poll",
-                "this is asked after an answer that says to wait: write it as `not_yet`",
+                "`poll` is sent after a `not_yet` response: add `not_yet`",
             );
         }
         op
@@ -241,7 +248,10 @@ fn link(file: &mut TomlFile<'_>, written: &[(&str, &WrittenOp)], ops: &mut [OpDe
         if chain.take(ops.len()).any(|before| before == number) {
             at.error(
                 "after",
-                format!("`{name}` follows itself, so it never begins: leave one `after` out"),
+                format!(
+                    "`{name}` can never start because the `after` keys form a cycle: remove one \
+                     of them"
+                ),
             );
         }
     }
@@ -261,7 +271,7 @@ fn share_the_rest(file: &mut TomlFile<'_>, written: &[(&str, &WrittenOp)], ops: 
         };
         if let (Some(error), Some(last)) = (error, said.last()) {
             let error = format!(
-                "the shares of these operations make {}, which {error}",
+                "the shares of these operations add up to {}, which {error}",
                 sum as f32
             );
             file.at(&format!("op.{}", ops[*last].name))

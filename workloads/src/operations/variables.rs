@@ -40,10 +40,10 @@ pub(super) fn resolve(
                 name,
                 match GIVEN.contains(&name.as_str()) {
                     true => {
-                        format!("{{{name}}} is given by Splitbrain: call this variable otherwise")
+                        format!("{{{name}}} is reserved by Splitbrain: rename this variable")
                     }
                     false => format!(
-                        "the request has no \"{{{name}}}\": write it where the value belongs"
+                        "the request does not use \"{{{name}}}\": put it where the value belongs"
                     ),
                 },
             );
@@ -149,7 +149,8 @@ impl OpDef {
         for (name, source) in &self.variables.sources {
             if *source == Source::Seen && !available.contains(shown_as(name)) {
                 let error = format!(
-                    "nothing says what {{{name}}} is: write draw.{name} = \"int\", or let an answer tell it"
+                    "{{{name}}} is undefined: add draw.{name} = \"int\", or capture it from a \
+                     response"
                 );
                 at.error("invoke", error);
             }
@@ -168,7 +169,8 @@ impl OpDef {
                 |word: &&str| available.contains(word) || ["key", "value"].contains(word);
             if let Some(word) = value.as_str().filter(is_variable) {
                 let error = format!(
-                    "`{field}` is always the text \"{word}\" here: write \"{{{word}}}\" if it shall be filled in"
+                    "`{field}` is the literal string \"{word}\": use \"{{{word}}}\" to substitute \
+                     the variable"
                 );
                 at.error_in("invoke", &format!("\"{word}\""), error);
             }
@@ -180,15 +182,15 @@ impl OpDef {
         for name in &(&argument | &self.result.variables()) - &self.learnt() {
             if argument.contains(name) && !["ts", "clock"].contains(&name) {
                 let error = format!(
-                    "`{}` has a {{{name}}}: write \"{{{name}}}\" where it stands in the message, or \
-                     draw.{name} = 1 if it is always the same",
+                    "`{}` needs a {{{name}}}: put \"{{{name}}}\" in the request, or set \
+                     draw.{name} = 1 if it is constant",
                     function.f
                 );
                 at.error("invoke", error);
             } else if name != "token" {
                 let error = format!(
-                    "where in the answer does the {name} stand? Write \"{{{name}}}\" there, as in ok \
-                     = {{ {name} = \"{{{name}}}\" }}"
+                    "the response does not capture the {name}: put \"{{{name}}}\" where it \
+                     appears, as in ok = {{ {name} = \"{{{name}}}\" }}"
                 );
                 at.error("ok", error);
             }

@@ -9,61 +9,62 @@ use serde_json::Value;
 use super::exchange::WrittenExchange;
 use crate::options::LONGEST_MS;
 
-/// What the head of a file says about all operations.
+/// Settings that apply to all operations.
 #[derive(Default, Deserialize, JsonSchema)]
 pub(crate) struct Common {
-    /// What the operations work on: a model of `splitbrain check --help`.
+    /// The data model that the operations act on. See `splitbrain list models`.
     #[schemars(example = &"kv")]
     pub(super) model: Option<String>,
-    /// More fields of `init`.
+    /// Additional fields for the `init` message.
     pub(super) init: Option<Value>,
-    /// Messages that every node must answer after `init`.
+    /// Requests that every node must respond to after `init`.
     pub(super) setup: Option<Value>,
 }
 
-/// An operation of clients.
+/// A client operation.
 #[derive(Default, Deserialize, JsonSchema)]
 pub(crate) struct WrittenOp {
-    /// What it is for.
+    /// A description of the operation.
     #[serde(default)]
     pub(super) doc: String,
-    /// The function of the model, if the operation has another name.
+    /// The model function, if it differs from the operation's name.
     pub(super) f: Option<String>,
-    /// Another model than that of the file, or "none": then it is only asked.
+    /// Overrides the workload's model. With "none", the request is sent but no model checks it.
     pub(super) model: Option<String>,
     #[serde(flatten)]
     pub(super) exchange: WrittenExchange,
-    /// What is asked after `not_yet`, if it is another request.
+    /// The request to send after a `not_yet` response, if it differs from the original request.
     pub(super) poll: Option<Value>,
-    /// Where its variables come from.
+    /// The value source for each variable.
     #[serde(default)]
     pub(super) draw: BTreeMap<String, Value>,
-    /// The names of the clients that invoke it. They play nodes: one program is tested alone.
+    /// The names of the clients that invoke the operation. They act as peer nodes, so that a single
+    /// node can be tested in isolation.
     #[serde(default, rename = "as")]
     pub(super) played_by: Vec<String>,
-    /// The operation after which a client invokes this one, knowing what that one learnt.
+    /// The operation that a client completes before this one. Its variables remain available.
     pub(super) after: Option<String>,
-    /// Its share of all operations, or of those that it follows.
+    /// The operation's share of all operations or, with `after`, of the operations that it follows.
     #[schemars(range(min = 0, max = 1))]
     pub(super) share: Option<f64>,
-    /// Whether it is invoked in the end at every node and for every key; "drain": until nothing
-    /// comes.
+    /// Whether to invoke the operation on every node and for every key at the end of the run.
+    /// "drain" repeats it until it returns nothing.
     #[serde(rename = "final")]
     pub(super) at_the_end: Option<Value>,
-    /// The share of its requests that are sent twice, as after a lost answer.
+    /// The fraction of requests that are sent twice, to simulate a retry after a lost response.
     #[serde(default)]
     #[schemars(range(min = 0, max = 1))]
     pub(super) resend: f64,
-    /// For the release of a lease: it happens without a message, this many milliseconds after the
-    /// lease was asked for.
+    /// For the release of a lease: the time in milliseconds from the request until the lease
+    /// expires. No message is sent.
     #[schemars(range(min = 1, max = LONGEST_MS))]
     pub(super) expires_ms: Option<u64>,
-    /// Without a model: whether it changes nothing, so that a timeout means that it failed.
+    /// For an operation without a model: whether it is read-only, so a timeout counts as a failure.
     #[serde(default)]
     pub(super) read_only: bool,
-    /// False if a run counts although it never succeeds.
+    /// Set to false to let a run pass even if this operation never succeeds.
     pub(super) required: Option<bool>,
-    /// Values of its variables, for documents and starters.
+    /// Example values for the variables, used in documentation and starter code.
     #[serde(default)]
     pub(super) example: BTreeMap<String, Value>,
 }

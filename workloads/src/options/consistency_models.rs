@@ -76,7 +76,7 @@ impl JsonSchema for ConsistencyModels {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         let words: Vec<&str> = Isolation::ALL.iter().map(|level| level.word()).collect();
         json_schema!({
-            "description": "Isolation levels: a list, or a text with commas.",
+            "description": "Isolation levels, as a list or a comma-separated string.",
             "anyOf": [
                 {"type": "string", "examples": words},
                 {"type": "array", "items": {"type": "string"}, "minItems": 1},

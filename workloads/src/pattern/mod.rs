@@ -2,7 +2,8 @@
 //!
 //! A [`Pattern`] is JSON with variables. `"{name}"` is filled in where a message is sent, and takes
 //! the value there where a message is matched. A variable that is bound already must have that
-//! value. Fields that a pattern does not name do not matter. `docs/reference/patterns.md` has all forms.
+//! value. Fields that a pattern does not name are ignored.
+//! `docs/reference/patterns.md` describes the syntax.
 //!
 //! - `syntax`, `variable`: what is written; `written`: patterns in TOML files.
 //! - `fill`: patterns as templates; `matching`: unification with a value.

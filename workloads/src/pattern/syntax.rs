@@ -62,7 +62,7 @@ impl Pattern {
             _ if is_literal(value) => Self::Is(value.clone()),
             Value::String(text) if Self::is_list_mark(text) => {
                 return Err(format!(
-                    "\"{text}\" belongs into a list: any value is \"{{_}}\""
+                    "\"{text}\" is only allowed in a list: use \"{{_}}\" to match any value"
                 ));
             }
             Value::String(text) => {

@@ -162,7 +162,7 @@ fn conditions(text: &'static str) -> Result<Vec<Condition>, String> {
         let regex = Regex::new(regex).map_err(|error| {
             let error = error.to_string();
             let why = error.rsplit("error: ").next().unwrap_or_default();
-            format!("{text} is no regular expression: {why}")
+            format!("invalid regular expression {text}: {why}")
         })?;
         return Ok(vec![Condition::Matches(regex)]);
     }
@@ -170,8 +170,8 @@ fn conditions(text: &'static str) -> Result<Vec<Condition>, String> {
     for part in text.split_terminator(',').map(str::trim) {
         all.extend(condition(part).ok_or_else(|| {
             format!(
-                "`{part}` is no condition: write 1..5, > 0, >= other, != other, /regex/, or one of \
-                 any, int, number, text, bool, list"
+                "invalid condition `{part}`: expected 1..5, > 0, >= other, != other, /regex/, or \
+                 one of any, int, number, text, bool, list"
             )
         })?);
     }

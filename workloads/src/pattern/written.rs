@@ -21,10 +21,10 @@ pub(crate) fn message(at: &mut At<'_, '_>, key: &str, value: &Value) -> Map<Stri
     let read = match value {
         Value::Object(fields) => Ok(fields.clone()),
         Value::String(text) if text.trim_start().starts_with('{') => {
-            serde_json::from_str(text).map_err(|error| format!("this is no JSON: {error}"))
+            serde_json::from_str(text).map_err(|error| format!("invalid JSON: {error}"))
         }
         _ => Err(format!(
-            "expected a message, as in {key} = {{ type = \"read\" }}"
+            "expected a message, such as {key} = {{ type = \"read\" }}"
         )),
     };
     read.map_err(|error| at.error(key, error))
@@ -42,8 +42,8 @@ pub(crate) fn template(at: &mut At<'_, '_>, key: &str, value: &Value) -> Pattern
     let message = message(at, key, value);
     let template = pattern(at, key, message);
     if template.is_open() {
-        let error = "this is sent, so it has no conditions and no \"{_}\": write \"{n}\" here, and \
-                     draw.n = \"1..9\" beside it";
+        let error = "an outgoing message cannot contain conditions or \"{_}\": use a variable \
+                     such as \"{n}\" and add draw.n = \"1..9\"";
         at.error(key, error);
     }
     template
@@ -58,8 +58,8 @@ pub(crate) fn check_operands(
 ) {
     if let Some(name) = pattern.free_operand(bound) {
         let error = format!(
-            "`{name}` has no value where it is compared: take it from this message or its request \
-             with a plain \"{{{name}}}\""
+            "`{name}` is compared before it is bound: bind it with a plain \"{{{name}}}\" in this \
+             message or its request"
         );
         at.error(key, error);
     }

@@ -37,7 +37,7 @@ fn judged(ops: &[Done]) -> Result<Judged, String> {
     let counts = progress::Counts::of(ops);
     if counts.acknowledged == 0 || counts.found == 0 {
         return Err(
-            "Nothing is known of consistency: no write was acknowledged, or no read found a value."
+            "Could not check consistency: no write was acknowledged, or no read returned a value."
                 .to_owned(),
         );
     }
@@ -45,7 +45,7 @@ fn judged(ops: &[Done]) -> Result<Judged, String> {
     let level_report = level_report(&history, &ForJudge::default(), None, &Budget::AMPLE)
         .map_err(|misfit| misfit.to_string())?;
     match &level_report.unknown {
-        Some(why) => Err(format!("Nothing is known of consistency: {why}.")),
+        Some(why) => Err(format!("Could not check consistency: {why}.")),
         None => Ok(Judged {
             history,
             level_report,
@@ -61,7 +61,7 @@ fn history(ops: &[Done]) -> Result<History, String> {
             Event::Complete(op) => builder.complete(op),
             _ => Ok(()),
         };
-        taken.map_err(|problem| format!("The history is not in order: {problem}"))?;
+        taken.map_err(|problem| format!("Invalid history: {problem}"))?;
     }
     Ok(builder.finish())
 }
@@ -131,7 +131,7 @@ impl Judged {
         let telling = broken.iter().find(|level| **level == required);
         let telling = telling.or(broken.first());
         let why = telling.and_then(|level| self.violation(*level));
-        let why = why.map(|violation| sentences::clause(&violation.summary));
+        let why = why.map(|violation| violation.summary);
         let level = |level: &Level| {
             self.level_report
                 .level(*level)
@@ -151,15 +151,7 @@ impl Judged {
         // That of one key is shorter.
         let judgement = ModelKind::Kv.judge(&ForJudge::default(), &self.history, &Budget::AMPLE);
         let violation = judgement.ok()?.violations.into_iter().next();
-        let of_key = |violation: Violation| Violation {
-            summary: format!(
-                "Of {}: {}",
-                self.history.values.show(violation.key),
-                sentences::clause(&violation.summary)
-            ),
-            ..violation
-        };
-        violation.map(of_key).or(weaker)
+        violation.or(weaker)
     }
 
     fn with_figures(&self, result: CheckResult, ops: &[Done]) -> CheckResult {

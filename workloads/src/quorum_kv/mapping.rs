@@ -37,13 +37,14 @@ impl Op {
     }
 }
 
-/// How a store is written and read, as far as a scenario says it.
+/// The HTTP requests that write to and read from the store.
 #[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(crate) struct WrittenMapping {
-    /// A write of {value} to {key}; its answer may tell a {version}.
+    /// The request that writes {value} to {key}. Its response may capture a {version}.
     write: WrittenExchange,
-    /// A read of {key}; its answer tells the {value}, if there is one, and may tell a {version}.
+    /// The request that reads {key}. Its response captures the {value}, if there is one, and may
+    /// capture a {version}.
     read: WrittenExchange,
 }
 
@@ -105,15 +106,16 @@ impl Mapping {
         ] {
             if !exchange.is_http() || !exchange.invoke.variables().iter().eq(names) {
                 let error = format!(
-                    "a {f} has a `method`, a `path`, and as variables just {{{}}}",
-                    names.join("} and {")
+                    "a {f} needs a `method` and a `path`, and must use exactly these variables: \
+                     {{{}}}",
+                    names.join("}, {")
                 );
                 file.at(&format!("workload.{f}")).error("invoke", error);
             }
         }
         if !self.read.told(Meaning::Ok).contains("value") {
-            let error = "where in the answer does the value stand? Write \"{value}\" there, as in \
-                         ok = [{ body = \"{value}\" }, { status = 404 }]";
+            let error = "the response does not capture the value: put \"{value}\" where it \
+                         appears, as in ok = [{ body = \"{value}\" }, { status = 404 }]";
             file.at("workload.read").error("ok", error);
         }
     }

@@ -8,6 +8,7 @@ use super::Done;
 use super::mapping::request_line;
 use super::settings::Settings;
 use crate::run_checks::availability::Tally;
+use crate::words::counted;
 
 const NAME: &str = "progress";
 
@@ -53,13 +54,13 @@ pub(super) fn check(settings: &Settings, ops: &[Done]) -> CheckResult {
     }
     let result = if anomalies.is_empty() && (counts.writes == 0 || counts.reads == 0) {
         let what = match counts.writes + counts.reads {
-            0 => "Clients never began, so nothing was tested.",
-            _ => "Clients did not both write and read, so nothing was tested.",
+            0 => "Not tested: the clients never started.",
+            _ => "Not tested: the clients did not send both writes and reads.",
         };
         CheckResult::unknown(NAME, what)
     } else {
         let fine = format!(
-            "{} of {} writes were acknowledged, {} of {} reads answered.",
+            "{} of {} writes and {} of {} reads succeeded.",
             counts.acknowledged, counts.writes, counts.read, counts.reads
         );
         CheckResult::from_anomalies(NAME, anomalies, &fine)
@@ -80,8 +81,8 @@ fn no_write(settings: &Settings, ops: &[Done]) -> Anomaly {
     let (first, error, share) = most_frequent(writes);
     let asked = request_line(&settings.mapping.write);
     let what = format!(
-        "No write was acknowledged. {asked}: {}, {share}.",
-        error.text
+        "No write was acknowledged. {asked} failed {share}: {}.",
+        describe(&error)
     );
     never_acknowledged(first, format!("{what} {}", guess(&error, "workload.write")))
 }
@@ -91,21 +92,23 @@ fn no_read(settings: &Settings, ops: &[Done], counts: Counts) -> Anomaly {
     let asked = request_line(&settings.mapping.read);
     if counts.read > 0 {
         let what = format!(
-            "No read found a value. All {} that were answered said that nobody had written the \
-             key, {asked}",
-            counts.read
+            "No read returned a value: {asked} reported a missing key in {}",
+            counted(counts.read, "response")
         );
         let guess = match counts.acknowledged {
-            0 => ". That may be true: no write was acknowledged.",
+            0 => ". That may be correct because no write was acknowledged.",
             _ => {
-                ", although writes were acknowledged: does your program read by another path? Give \
-                 it in [workload.read]"
+                ", although writes were acknowledged. If your program reads from a different \
+                 path, set it in [workload.read]."
             }
         };
         return never_acknowledged(reads().find(|done| done.op.is_ok()), what + guess);
     }
     let (first, error, share) = most_frequent(reads());
-    let what = format!("No read was answered. {asked}: {}, {share}.", error.text);
+    let what = format!(
+        "No read succeeded. {asked} failed {share}: {}.",
+        describe(&error)
+    );
     never_acknowledged(first, format!("{what} {}", guess(&error, "workload.read")))
 }
 
@@ -163,30 +166,42 @@ fn most_frequent<'a>(all: impl Iterator<Item = &'a Done>) -> (Option<&'a Done>, 
     let error = error.unwrap_or_else(|| OpError {
         code: None,
         name: String::new(),
-        text: "nothing is known of their ends".to_owned(),
+        text: "no error was recorded".to_owned(),
     });
     (first, error, format!("{} of {count} times", most.len()))
+}
+
+/// Returns the display text of an error. The text in the history must not change.
+fn describe(error: &OpError) -> String {
+    match (error.name.as_str(), error.code) {
+        ("refused", _) => "connection refused".to_owned(),
+        ("reset", _) => "connection closed before the response".to_owned(),
+        ("malformed-answer", None) => "the response was not HTTP".to_owned(),
+        ("timeout", _) => error.text.replacen("answer", "response", 1),
+        _ => error.text.replacen("answered", "status", 1),
+    }
 }
 
 /// What may be the cause, and what to do.
 fn guess(error: &OpError, table: &str) -> String {
     match (error.name.as_str(), error.code) {
         ("status", Some(404 | 405 | 501)) => {
-            format!("Does your program use another path or method? Give it in [{table}].")
+            format!("If your program uses a different path or method, set it in [{table}].")
         }
         ("status", Some(400 | 411 | 415 | 422)) => {
-            format!("Does your program want another body? Give it in [{table}].")
+            format!("If your program expects a different body, set it in [{table}].")
         }
         ("malformed-answer", Some(_)) => {
-            format!("Say where in the answer the value stands: `ok` in [{table}].")
+            format!("Describe the response format with `ok` in [{table}].")
         }
         ("status", Some(500..)) => {
-            "That is an error of the program, or too few of its peers answered: see \
+            "The program hit an error, or too few of its peers responded. See \
              nodes/NAME.stderr.log in the run directory."
                 .to_owned()
         }
         ("timeout", _) => {
-            "It accepts connections and does not answer: does it wait for a peer without a limit?"
+            "The program accepts connections but does not respond. Check whether it blocks \
+             indefinitely while waiting for a peer."
                 .to_owned()
         }
         _ => "See nodes/NAME.stderr.log in the run directory.".to_owned(),

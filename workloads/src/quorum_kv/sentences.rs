@@ -1,5 +1,6 @@
 //! Levels and violations in the words of clients.
 
+use crate::words::counted;
 use checker::levels::{Level, Staleness};
 
 /// What a level is called in a sentence.
@@ -7,6 +8,9 @@ fn phrase(level: Level) -> String {
     match level {
         Level::Linearizable => "linearizability".to_owned(),
         Level::Regular => "quorum visibility".to_owned(),
+        Level::Sequential | Level::Causal | Level::Eventual => {
+            format!("{} consistency", level.word())
+        }
         other => other.word().replace('-', " "),
     }
 }
@@ -15,9 +19,9 @@ fn phrase(level: Level) -> String {
 pub(super) fn linearizable(required: Level) -> String {
     let enough = match required {
         Level::Linearizable => "",
-        _ => ", which is more than was asked for",
+        _ => ", which is stronger than required",
     };
-    format!("The store was linearizable{enough}: every read found the newest write.")
+    format!("The store was linearizable{enough}: every read returned the latest write.")
 }
 
 /// Levels that hold, levels that do not and why, and levels of which it is not known and why.
@@ -36,13 +40,10 @@ pub(super) fn levels(
     }
     if !open.is_empty() {
         let why = lacking.map_or_else(String::new, |why| format!(" ({why})"));
-        parts.push(format!("of {} it is not known{why}", all(open)));
+        parts.push(format!("{} could not be checked{why}", all(open)));
     }
-    let text = capital(&parts.join("; "));
-    match why {
-        Some(why) => format!("{text}: {why}"),
-        None => format!("{text}."),
-    }
+    let sentences = parts.iter().map(|part| capital(part) + ".");
+    sentences.chain(why).collect::<Vec<_>>().join(" ")
 }
 
 fn verb<'a>(levels: &[Level], one: &'a str, many: &'a str) -> &'a str {
@@ -63,14 +64,6 @@ fn capital(text: &str) -> String {
     first.into_iter().chain(chars).collect()
 }
 
-/// A sentence as it stands after a colon.
-pub(super) fn clause(sentence: &str) -> String {
-    match sentence.strip_prefix("Process") {
-        Some(rest) => format!("process{rest}"),
-        None => sentence.to_owned(),
-    }
-}
-
 /// How stale reads were, if any was.
 pub(super) fn staleness(staleness: &Staleness) -> Option<String> {
     if staleness.stale_reads == 0 {
@@ -78,11 +71,10 @@ pub(super) fn staleness(staleness: &Staleness) -> Option<String> {
     }
     let (reads, stale) = (staleness.reads, staleness.stale_reads);
     let versions = staleness.versions.max;
-    let plural = if versions == 1 { "" } else { "s" };
     let ms = staleness.behind_ns.max as f64 / 1e6;
     Some(format!(
-        "{stale} of {reads} reads found what was certainly replaced, at most {versions} \
-         version{plural} and {ms:.0} ms behind."
+        "{stale} of {reads} reads returned a stale value, lagging by at most {} and {ms:.0} ms.",
+        counted(versions, "version")
     ))
 }
 
@@ -90,12 +82,13 @@ pub(super) fn staleness(staleness: &Staleness) -> Option<String> {
 pub(super) fn cause(required: Level, is_regular: bool) -> &'static str {
     match (required, is_regular) {
         (_, false) => {
-            " Perhaps a write is acknowledged before enough replicas have it (W), a read asks too \
-             few of them (R; W + R has to be more than N), or one that is cut off answers alone."
+            " Possible causes: a write is acknowledged before W replicas have it, a read queries \
+             too few replicas (W + R must exceed N), or a partitioned replica responds without a \
+             quorum."
         }
         (Level::Linearizable, true) => {
-            " Perhaps a read answers a value that too few replicas have, and leaves it at that: it \
-             has to store it at a quorum first."
+            " Possible cause: a read returns a value that too few replicas have. The node must \
+             write the value back to a quorum before responding."
         }
         _ => "",
     }
@@ -108,10 +101,10 @@ mod tests {
     #[test]
     fn levels_are_told_with_the_reason() {
         let held = [Level::Regular, Level::MonotonicReads];
-        let why = Some("c0 read nothing.".to_owned());
+        let why = Some("Op 3 read nothing.".to_owned());
         assert_eq!(
             levels(&held, (&[Level::Linearizable], why), (&[], None)),
-            "Quorum visibility and monotonic reads hold; linearizability does not hold: c0 read \
+            "Quorum visibility and monotonic reads hold. Linearizability does not hold. Op 3 read \
              nothing."
         );
         assert_eq!(
@@ -120,7 +113,7 @@ mod tests {
                 (&[], None),
                 (&[Level::Eventual], Some("too short".into()))
             ),
-            "Quorum visibility holds; of eventual it is not known (too short)."
+            "Quorum visibility holds. Eventual consistency could not be checked (too short)."
         );
     }
 }

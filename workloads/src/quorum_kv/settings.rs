@@ -8,35 +8,34 @@ use serde::{Deserialize, Deserializer};
 use super::mapping::{Mapping, WrittenMapping};
 use crate::options::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, unknown};
 
-/// What clients do, how it is sent, and what must hold.
+/// The client workload: its operations, their HTTP requests and the required consistency level.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Settings {
-    /// The level of consistency that must hold; `regular`, the default, is quorum
-    /// visibility.
+    /// The required consistency level. The default is `regular` (quorum visibility).
     #[serde(deserialize_with = "level")]
     #[schemars(with = "String", extend("enum" = Level::ALL.map(Level::word)))]
     pub level: Level,
-    /// What it is worth.
+    /// The points awarded if the workload passes.
     #[schemars(range(min = 0, max = MOST_POINTS))]
     pub points: u32,
-    /// How many keys are written and read.
+    /// The number of keys to write and read.
     #[schemars(range(min = 1, max = MOST_OFTEN))]
     pub keys: u64,
-    /// Operations a second, over all clients.
+    /// Operations per second, across all clients.
     #[schemars(range(min = LEAST, max = MOST_OFTEN))]
     pub rate: f64,
-    /// For how long clients begin operations, in seconds.
+    /// How long clients keep starting new operations, in seconds.
     #[schemars(range(min = LEAST, max = LONGEST_S))]
     pub time_limit_s: f64,
-    /// How long they wait for an answer, in milliseconds.
+    /// The request timeout, in milliseconds.
     #[schemars(range(min = 1, max = LONGEST_MS))]
     pub timeout_ms: u64,
-    /// Which part of the operations are reads, where a client says nothing else.
+    /// The fraction of operations that are reads, unless a client overrides it.
     #[schemars(range(min = 0, max = 1))]
     pub read_share: f64,
-    /// The share of the requests of each kind that every replica must complete: by default 0.9, or
-    /// 0 (no check) if the scenario has faults.
+    /// The fraction of requests of each kind that every replica must complete. The default is 0.9,
+    /// or 0 (no check) if the scenario has faults.
     #[schemars(range(min = 0, max = 1))]
     pub availability: f64,
     /// Replicas that are exempt from `availability`, because faults leave them without a quorum.
@@ -51,16 +50,17 @@ pub struct Settings {
     pub clients: Vec<ClientSetup>,
 }
 
-/// A client, which does one thing after the other.
+/// A client that sends one request at a time.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 pub struct ClientSetup {
-    /// Its name, unique among clients and programs: letters, digits and -.
+    /// The client's name (letters, digits and `-`). Must be unique among clients and programs.
     #[schemars(regex(pattern = "^[A-Za-z0-9-]+$"), example = &"c0")]
     pub name: String,
-    /// The programs that it asks, in turn.
+    /// The programs that the client sends requests to, in round-robin order.
     #[schemars(length(min = 1), extend("examples" = [["peer0"]]))]
     pub to: Vec<String>,
-    /// Which part of its operations are reads; `read_share` of the workload if absent.
+    /// The fraction of this client's operations that are reads. Defaults to the workload's
+    /// `read_share`.
     #[serde(default)]
     #[schemars(range(min = 0, max = 1))]
     pub reads: f64,

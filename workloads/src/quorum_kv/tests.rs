@@ -166,17 +166,14 @@ fn the_level_that_held_is_told() {
     let [progress, consistency] = judged(Level::Regular, &record);
     assert_eq!(
         (progress.verdict, progress.summary.as_str()),
-        (
-            Verdict::Valid,
-            "1 of 1 writes were acknowledged, 1 of 1 reads answered."
-        )
+        (Verdict::Valid, "1 of 1 writes and 1 of 1 reads succeeded.")
     );
     assert_eq!(
         (consistency.verdict, consistency.summary.as_str()),
         (
             Verdict::Valid,
-            "The store was linearizable, which is more than was asked for: every read found the \
-             newest write."
+            "The store was linearizable, which is stronger than required: every read returned the \
+             latest write."
         )
     );
     assert_eq!(consistency.figures["points"], 10);
@@ -195,10 +192,10 @@ fn a_stale_read_is_told_with_clients_lines_and_figures() {
     assert_eq!(consistency.verdict, Verdict::Invalid);
     assert_eq!(
         consistency.summary,
-        "Monotonic reads hold; quorum visibility and linearizability do not hold: process 1 \
-         read \"c0-1\" of \"k0\" (peer1, line 5), though it came after this, whose value or a newer \
-         one was due: process 0 wrote \"c0-2\" of \"k0\" (peer0, line 3). 1 of 1 reads found what was \
-         certainly replaced, at most 1 version and 1 ms behind."
+        "Monotonic reads hold. Quorum visibility and linearizability do not hold. Stale read on \
+         key \"k0\": op 5 read \"c0-1\" on peer1, although it comes after a newer write (op 3 \
+         wrote \"c0-2\" on peer0). 1 of 1 reads returned a \
+         stale value, lagging by at most 1 version and 1 ms."
     );
     let anomaly = &consistency.anomalies[0];
     assert_eq!(anomaly.kind, "stale-read");
@@ -243,7 +240,7 @@ fn what_may_have_happened_may_be_seen_or_not() {
     let [_, consistency] = judged(Level::Linearizable, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
     assert!(
-        consistency.summary.contains("process 2 read \"c0-1\""),
+        consistency.summary.contains("op 9 read \"c0-1\""),
         "{}",
         consistency.summary
     );
@@ -260,9 +257,9 @@ fn a_version_of_two_values_is_told_though_every_level_holds() {
     assert_eq!(consistency.verdict, Verdict::Invalid);
     assert_eq!(
         consistency.summary,
-        "Version 1 of k0 is that of two values: peer0 gave it to \"c0-1\" (line 1), and peer1 gave \
-         it to \"c1-1\" (line 3). The store was linearizable, which is more than was asked for: \
-         every read found the newest write."
+        "Version conflict on key k0: two values have version 1. peer0 assigned that version to \
+         \"c0-1\" (op 1), and peer1 assigned that version to \"c1-1\" (op 3). The store was \
+         linearizable, which is stronger than required: every read returned the latest write."
     );
     assert_eq!(consistency.anomalies.len(), 1);
     assert_eq!(consistency.anomalies[0].kind, "version-tie");
@@ -285,10 +282,11 @@ fn a_store_that_answers_nothing_is_no_pass() {
     assert_eq!(
         told,
         [
-            "No write was acknowledged. PUT /kv/{key}: answered 404 `404 page not found`, 1 of 1 \
-             times. Does your program use another path or method? Give it in [workload.write].",
-            "No read found a value. All 1 that were answered said that nobody had written the \
-             key, GET /kv/{key}. That may be true: no write was acknowledged.",
+            "No write was acknowledged. PUT /kv/{key} failed 1 of 1 times: status 404 `404 page \
+             not found`. If your program uses a different path or method, set it in \
+             [workload.write].",
+            "No read returned a value: GET /kv/{key} reported a missing key in 1 response. That \
+             may be correct because no write was acknowledged.",
         ]
     );
     assert_eq!(consistency.figures["points"], 0);
@@ -298,13 +296,14 @@ fn a_store_that_answers_nothing_is_no_pass() {
     assert!(
         progress
             .summary
-            .contains("answered 501 `<html> <p>Unsupported method`")
+            .contains("status 501 `<html> <p>Unsupported method`")
     );
-    assert!(progress.summary.contains("another path or method?"));
+    assert!(progress.summary.contains("a different path or method"));
     assert_eq!(
         progress.anomalies[1].summary,
-        "No read was answered. GET /kv/{key}: answered 200 `null` without \
-         {\"value\":\"{value}\"} in `body`, 1 of 1 times. Say where in the answer the value stands: `ok` in [workload.read]."
+        "No read succeeded. GET /kv/{key} failed 1 of 1 times: status 200 `null` without \
+         {\"value\":\"{value}\"} in `body`. Describe the response format with `ok` in \
+         [workload.read]."
     );
     let [progress, _] = judged(Level::Regular, &[]);
     assert_eq!(progress.verdict, Verdict::Unknown, "nothing was asked");

@@ -38,7 +38,7 @@ fn tie(((key, version), seen): (&(&str, String), &Vec<&Done>)) -> Anomaly {
     let anomaly = Anomaly::new(
         "version-tie",
         format!(
-            "Version {version} of {key} is that of two values: {}.",
+            "Version conflict on key {key}: two values have version {version}. {}.",
             values.join(", and ")
         ),
     );
@@ -51,7 +51,7 @@ fn describe(done: &Done) -> String {
     let (node, line) = (&op.invocation.node, op.invocation.index + 1);
     let value = &op.completion.value;
     match op.invocation.f.as_str() {
-        "write" => format!("{node} gave it to {value} (line {line})"),
-        _ => format!("{node} read it with {value} (line {line})"),
+        "write" => format!("{node} assigned that version to {value} (op {line})"),
+        _ => format!("{node} returned {value} with that version (op {line})"),
     }
 }

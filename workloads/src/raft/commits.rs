@@ -69,7 +69,7 @@ impl Commits {
         for entry in request.positions().filter(|entry| all.is_real(*entry)) {
             let commit = self.committed.get(&entry.index);
             if let Some(commit) = commit.filter(|commit| commit.term <= act.term) {
-                stays(act, "has", entry, commit)?;
+                stays(act, "had", entry, commit)?;
             } else {
                 let open = &mut self.terms.entry(act.term).or_default().open;
                 open.insert(entry.index, entry.term);
@@ -96,7 +96,7 @@ impl Commits {
             && last < commit.entry
         {
             let text = format!(
-                "{} leads term {} with a log that ended with {last}, but {} was committed",
+                "{} led term {} with a log that ended at {last}, but {} was already committed",
                 act.name(),
                 act.term,
                 commit.entry
@@ -116,7 +116,7 @@ impl Commits {
             term: act.term,
             witness: act.witness,
         });
-        stays(act, "commits", entry, commit)
+        stays(act, "committed", entry, commit)
     }
 
     /// Whether some leader may commit this index: it need not have said so in its own term. An
@@ -135,20 +135,23 @@ impl Commits {
         let (count, needed) = (1 + holders.len(), majority(self.node_count));
         let names = act.list(holders.iter().map(|one| one.0).chain([act.node]));
         let text = format!(
-            "{}, leader of term {}, commits {entry}",
+            "{}, the leader of term {}, committed {entry}",
             act.name(),
             act.term
         );
         let breach = match count < needed {
             true => Breach::new(
                 "minority-commit",
-                format!("{text} with {count} of the {needed} copies that it needs{names}"),
+                format!(
+                    "{text} when that entry was on only {count} of the {needed} required \
+                     replicas{names}"
+                ),
             ),
             false => Breach::new(
                 "old-term-commit",
                 format!(
-                    "{text} by counting its copies{names}, before a majority has an entry of term \
-                     {}: a later leader can still replace it",
+                    "{text} by counting replicas{names} before a majority had an entry from term \
+                     {}. A later leader could still overwrite the committed entry",
                     act.term
                 ),
             ),
@@ -163,7 +166,8 @@ fn stays(act: &Act<'_>, verb: &str, entry: Position, commit: &Commit) -> Judged 
         return Ok(());
     }
     let (name, term, committed) = (act.name(), act.term, commit.entry);
-    let text =
-        format!("{name}, leader of term {term}, {verb} {entry}, but {committed} was committed");
+    let text = format!(
+        "{name}, the leader of term {term}, {verb} {entry}, but {committed} was already committed"
+    );
     Err(Breach::new("lost-commit", text).after([commit.witness]))
 }

@@ -92,10 +92,10 @@ impl Elections {
         let (new, node) = (self.promise_of(act), &mut self.nodes[act.node]);
         if let Some(earlier) = earlier.filter(|earlier| earlier.term > act.term) {
             let (name, term, newer) = (act.name(), act.term, earlier.term);
-            let text = format!("{name} {verb} term {term}, but had been in term {newer}");
+            let text = format!("{name} {verb} term {term}, but had already reached term {newer}");
             let breach = match earlier.kills < node.kills {
                 true => Breach::new("forgotten-term", format!("{text} before it was killed")),
-                false => Breach::new("stale-term", format!("{text} before that request came")),
+                false => Breach::new("stale-term", format!("{text} before that request arrived")),
             };
             return Err(breach.after([earlier.witness]));
         }
@@ -145,7 +145,7 @@ impl Elections {
             false => "",
         };
         let text = format!(
-            "{} votes for {} in term {}, in which it had voted for {}{when}",
+            "{} voted for {} in term {}, but had already voted for {} in that term{when}",
             act.name(),
             name(candidate),
             act.term,
@@ -162,7 +162,7 @@ impl Elections {
         let candidate = self.candidates.entry((act.term, act.node)).or_default();
         let votes = &candidate.votes;
         let text = format!(
-            "{} leads term {} with {} of the {} votes that it needs{}",
+            "{} acted as leader in term {} with {} of the {} required votes{}",
             act.name(),
             act.term,
             votes.len(),

@@ -87,14 +87,17 @@ impl Logs {
                 witness: act.witness,
             });
             let difference = if first.op[0] != written && first.op[1] != value() {
-                "with another op than it had before".to_owned()
+                "with an `op` that differs from an earlier copy of that entry".to_owned()
             } else if first.previous_term != previous_term {
                 let before = first.previous_term;
-                format!("after one of term {previous_term}, but it came after one of term {before}")
+                format!(
+                    "after an entry of term {previous_term}, but the same entry previously \
+                     followed an entry of term {before}"
+                )
             } else {
                 continue;
             };
-            let text = format!("{} sends {entry} {difference}", act.name());
+            let text = format!("{} sent {entry} {difference}", act.name());
             return Err(Breach::new("log-mismatch", text).after([first.witness]));
         }
         if let Some(last) = request.entries.last() {
@@ -133,7 +136,7 @@ impl Logs {
             && !all.has_won(act.node, base.term)
         {
             let text = format!(
-                "{} accepts entries that follow {base}, which it has never accepted",
+                "{} accepted entries that follow {base} without ever accepting that entry",
                 act.name()
             );
             return Err(self.with_rival(act.node, base, text, all));
@@ -150,7 +153,10 @@ impl Logs {
         });
         let rival = rivals.max_by_key(|(entry, _)| **entry);
         let text = match rival {
-            Some((entry, _)) => format!("{text}: its entry there is of term {}", entry.term),
+            Some((entry, _)) => format!(
+                "{text}. Its own entry at that index is from term {}",
+                entry.term
+            ),
             None => text,
         };
         Breach::new("unmatched-append", text).after(rival.map(|(_, entry)| entry.witness))
@@ -171,15 +177,15 @@ impl Logs {
             true => " before it was killed",
             false => "",
         };
-        let end = format!("ends with {last}, although {name} had {own}{when}");
+        let end = format!("ended at {last}, although {name} had {own}{when}");
         let breach = match candidate == act.node {
             true => Breach::new(
                 "forgotten-entry",
-                format!("{name} stands for term {term} with a log that {end}"),
+                format!("{name} started an election in term {term} with a log that {end}"),
             ),
             false => Breach::new(
                 "outdated-candidate",
-                format!("{name} votes in term {term} for {other}, whose log {end}"),
+                format!("{name} voted in term {term} for {other}, whose log {end}"),
             ),
         };
         Err(breach.after([witness]))

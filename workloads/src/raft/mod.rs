@@ -69,7 +69,9 @@ struct Breach(Box<Anomaly>);
 type Judged = Result<(), Breach>;
 
 impl Breach {
-    fn new(kind: &str, text: String) -> Self {
+    fn new(kind: &str, mut text: String) -> Self {
+        let label = kind[..1].to_uppercase() + &kind[1..].replace('-', " ");
+        text.insert_str(0, &format!("{label}: "));
         Self(Box::new(Anomaly::new(kind, text + ".")))
     }
 
@@ -171,11 +173,12 @@ impl RaftMonitor {
         };
         let earlier = self.elections.promise_before_kill(node);
         if request.is_vote() {
-            self.elections.acts(act, earlier, "stands for")?;
+            self.elections
+                .acts(act, earlier, "started an election in")?;
             self.elections.stands(act, request.base)?;
             return self.logs.votes(act, node, request.base);
         }
-        self.elections.acts(act, earlier, "leads")?;
+        self.elections.acts(act, earlier, "acted as leader in")?;
         self.elections.leads(act)?;
         // A thread of a leadership that is over may send its old term with parts of a newer log.
         let newest = self.elections.promise(node).map(|promise| promise.term);
@@ -223,11 +226,11 @@ impl RaftMonitor {
                 let name = &self.names[caller];
                 let judged = match request.is_vote() {
                     true => elections
-                        .acts(act, delivered.promise, "votes in")
+                        .acts(act, delivered.promise, "voted in")
                         .and_then(|()| elections.votes(act, caller))
                         .and_then(|()| logs.votes(act, caller, request.base)),
                     false => elections
-                        .acts(act, delivered.promise, &format!("follows {name} in"))
+                        .acts(act, delivered.promise, &format!("followed {name} in"))
                         .and_then(|()| logs.accepts(act, request, elections)),
                 };
                 judged.map_err(|breach| breach.after([act.witness]))?;
@@ -251,7 +254,8 @@ impl Monitor for RaftMonitor {
                     && let Err(field) = self.on_message(message, [src, dest])
                 {
                     self.end = Some(Err(format!(
-                        "Not tested: `{field}` is missing or wrong in this message of {}: {:.200}",
+                        "Not tested: `{field}` is missing or invalid in this message from {}: \
+                         {:.200}",
                         message.src,
                         message.body.get()
                     )));
@@ -281,10 +285,10 @@ impl Monitor for RaftMonitor {
             (Some(Err(doubt)), _) => CheckResult::unknown(NAME, doubt),
             (_, Some(kind)) => CheckResult::unknown(
                 NAME,
-                format!("Not tested: no node sent {kind}; see `splitbrain explain raft`."),
+                format!("Not tested: no node sent {kind}. See `splitbrain explain raft`."),
             ),
             (Some(Ok(anomaly)), None) => CheckResult::from_anomalies(NAME, vec![anomaly], ""),
-            (None, None) => CheckResult::valid(NAME, "No message broke a rule of Raft.")
+            (None, None) => CheckResult::valid(NAME, "No message violated Raft's rules.")
                 .if_tested(entries as u64, "no leader committed an entry"),
         };
         result

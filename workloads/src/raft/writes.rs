@@ -51,9 +51,9 @@ impl Writes {
         let needed = majority(self.newest_accepted.len()) - 1;
         if followers < needed {
             let summary = format!(
-                "Uncommitted write: {node} acknowledged a {f} when {followers} of the {needed} \
-                 followers needed had accepted an entry for it. Respond only after the entry is \
-                 committed."
+                "Uncommitted write: {node} acknowledged a {f} before enough followers had accepted \
+                 the entry (got {followers}, expected at least {needed}). Respond only after the \
+                 entry is committed."
             );
             self.violation = Some(Anomaly::new("ack-before-commit", summary).with_op(op));
         }

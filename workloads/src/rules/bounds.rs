@@ -55,13 +55,13 @@ impl AtMost {
             let (within, most) = (within.unwrap_or_default(), self.most);
             match self.sum {
                 Some(name) => format!(
-                    "brings the sum of {name} to {total}{group}{within}, and the limit is {most}"
+                    "brought the sum of {name} to {total}{group}{within}, but the limit is {most}"
                 ),
                 None if most == 0 && rule.others.is_empty() => {
-                    format!("sent such a message{group}")
+                    format!("sent a forbidden message{group}")
                 }
                 None => {
-                    format!("brings the count to {total}{group}{within}, and the limit is {most}")
+                    format!("brought the count to {total}{group}{within}, but the limit is {most}")
                 }
             }
         });
@@ -137,8 +137,8 @@ impl Property for AtMost {
             {
                 self.report(excess, context, tally);
             } else {
-                let doubt =
-                    "The limit was passed, but a request without an answer may have made room.";
+                let doubt = "The limit appears to be exceeded, but an indeterminate request may \
+                             have freed capacity.";
                 tally.doubt = Some(doubt.to_owned());
             }
         }

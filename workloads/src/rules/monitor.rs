@@ -250,7 +250,7 @@ impl RulesMonitor {
                 _ => rule.messages()[..rule.when.len().max(1)].join(" or "),
             };
             format!(
-                "Not tested: no node sent {wanted}. The types that they sent: {}.",
+                "Not tested: no node sent {wanted}. Message types seen: {}.",
                 types.join(", ")
             )
         };

@@ -110,12 +110,12 @@ impl Precedence {
             |rule| {
                 let (needed, count) = (rule.others_for(facts) + &lately(rule), self.counted.len());
                 match (count, by_nodes) {
-                    (0, _) => format!("had not heard of {needed}"),
+                    (0, _) => format!("had not observed {needed}"),
                     (_, true) => {
-                        format!("had heard of {needed} from {count} of the {wanted} nodes needed")
+                        format!("had observed {needed} from {count} of the {wanted} required nodes")
                     }
                     (_, false) => {
-                        format!("had heard of {needed} {count} of the {wanted} times needed")
+                        format!("had observed {needed} only {count} of the required {wanted} times")
                     }
                 }
             },
@@ -156,7 +156,11 @@ impl Precedence {
             });
         if let Some(earlier) = known {
             tally.broken(context, sent.src, [&earlier, sent], |rule| {
-                format!("had heard of {}{}", rule.others_for(facts), lately(rule))
+                format!(
+                    "had already observed {}{}",
+                    rule.others_for(facts),
+                    lately(rule)
+                )
             });
         }
     }

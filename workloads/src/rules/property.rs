@@ -71,7 +71,10 @@ impl Tally {
         self.findings.add(|| {
             let what: String = what(self.rule).chars().take(MAX_CHARS).collect();
             let (title, node) = (&self.rule.title, &context.names[node]);
-            let mut anomaly = Anomaly::new("broken-rule", format!("{title}: {node} {what}."));
+            let mut anomaly = Anomaly::new(
+                "broken-rule",
+                format!("Rule \"{title}\" violated: {node} {what}."),
+            );
             for sent in witness {
                 anomaly
                     .messages

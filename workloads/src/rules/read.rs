@@ -12,41 +12,41 @@ use crate::pattern::written::{check_operands, message, pattern, several};
 use crate::pattern::{Name, Pattern, text_of};
 use crate::toml_file::At;
 
-/// A rule over messages: `when`, and one verb.
+/// A rule about messages. It has `when` and exactly one condition, such as `one` or `needs`.
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct WrittenRule {
-    /// The rule in a sentence.
+    /// A one-sentence statement of the rule.
     title: Option<String>,
-    /// The message that the rule is about, or a list of them.
+    /// The message pattern that the rule applies to, or a list of patterns.
     when: Option<Value>,
     /// The variables by which messages are grouped.
     per: Option<Value>,
-    /// All messages of a group have the same.
+    /// A variable that must have the same value in all messages of a group.
     one: Option<String>,
-    /// There are no more of a group.
+    /// The maximum number of messages in a group.
     at_most: Option<u64>,
     /// The variable whose values `at_most` adds up, instead of counting messages.
     sum: Option<String>,
-    /// A message that gives back what `at_most` has counted.
+    /// A message that decreases the count or sum that `at_most` limits.
     minus: Option<Value>,
-    /// Each is greater than those before.
+    /// A variable whose value must strictly increase.
     rises: Option<String>,
-    /// Each is at least as great as those before.
+    /// A variable whose value must never decrease.
     never_falls: Option<String>,
-    /// It is greater than all that its sender had received.
+    /// A variable that must exceed every value that its sender has received (a Lamport clock).
     lamport: Option<String>,
-    /// A message that happened before.
+    /// A message that must have happened before.
     needs: Option<Value>,
-    /// A message that did not happen before.
+    /// A message that must not have happened before.
     never_after: Option<Value>,
-    /// A message that follows.
+    /// A message that must follow.
     leads_to: Option<Value>,
-    /// By how many nodes `needs` must have been said: "majority", "all", or a number.
+    /// The number of nodes that must have sent the `needs` message: "majority", "all" or a number.
     by: Option<Value>,
-    /// How often `needs` must have been said.
+    /// The number of times that the `needs` message must have been sent.
     #[schemars(range(min = 1, max = 1_000_000))]
     at_least: Option<usize>,
-    /// How long ago, or how much later, in seconds.
+    /// The rule's time window, in seconds.
     #[schemars(range(min = LEAST, max = LONGEST_S))]
     within_s: Option<f64>,
 }
@@ -66,7 +66,7 @@ const VERBS: [(&str, &[&str]); 8] = [
 /// The rule that nodes send each other nothing but these messages.
 pub(crate) fn allowed(at: &mut At<'_, '_>, key: &str, messages: &Value) -> Rule {
     Rule {
-        title: "Nodes send each other only the messages of the exercise".to_owned(),
+        title: "Nodes send each other only the messages that the exercise allows".to_owned(),
         when: Vec::new(),
         verb: Verb::Allowed,
         others: patterns(at, key, messages),
@@ -82,7 +82,8 @@ impl WrittenRule {
         let Some(when) = &self.when else {
             at.error(
                 "",
-                "which messages is this about? Write when = { type = \"...\" }",
+                "missing `when`: select the messages that this rule applies to, as in when = { \
+                 type = \"...\" }",
             );
             return None;
         };
@@ -162,13 +163,13 @@ fn verb(at: &mut At<'_, '_>) -> Option<&'static str> {
     let found: Vec<_> = VERBS.iter().filter(|(verb, _)| at.has(verb)).collect();
     let [(verb, keys)] = found[..] else {
         let found = match found.iter().map(|(verb, _)| *verb).collect::<Vec<_>>() {
-            found if found.is_empty() => "none of them".to_owned(),
+            found if found.is_empty() => "none".to_owned(),
             found => found.join(" and "),
         };
         let all = VERBS.map(|(verb, _)| verb).join(", ");
         at.error(
             "",
-            format!("a rule has `when` and one of {all}; this one has {found}"),
+            format!("a rule needs `when` and exactly one of {all} (found {found})"),
         );
         return None;
     };
@@ -179,7 +180,7 @@ fn verb(at: &mut At<'_, '_>) -> Option<&'static str> {
         if at.has(key) && at.has(other) {
             at.error(
                 key,
-                format!("`{key}` means nothing beside `{other}`: leave it out"),
+                format!("`{key}` has no effect with `{other}`: remove it"),
             );
         }
     }
@@ -188,21 +189,27 @@ fn verb(at: &mut At<'_, '_>) -> Option<&'static str> {
 
 fn patterns(at: &mut At<'_, '_>, key: &str, written: &Value) -> Vec<MessagePattern> {
     if several(written).is_empty() {
-        at.error(key, "no message fits an empty list: name at least one");
+        at.error(
+            key,
+            "an empty list matches no message: add at least one pattern",
+        );
     }
     let read = several(written).iter().map(|written| {
         let message = message(at, key, written);
         let read = MessagePattern::of(pattern(at, key, message));
         if matches!(&read.whole, Pattern::Map(all) if all.len() > read.whole.fields().count()) {
-            at.error(key, "the fields of a message have fixed names: write these");
+            at.error(
+                key,
+                "the top-level field names of a message must be literal",
+            );
         }
         let mut bound = ENVELOPE.into();
         for (name, field) in read.request.iter().chain(&read.fields) {
             check_operands(at, key, field, &mut bound);
             if field.variables().contains("message") {
                 let error = format!(
-                    "{{message}} is the number of a message in the run: call what stands in \
-                     `{name}` otherwise, such as {{value}}"
+                    "{{message}} is reserved for the message's number in the run: rename the \
+                     variable in `{name}`, for example to {{value}}"
                 );
                 at.error(key, error);
             }
@@ -232,7 +239,8 @@ fn variable(
         at.error(
             key,
             format!(
-                "`{text}` is a text: write \"{{{text}}}\" for what `when` took from the message"
+                "`{text}` is a literal string: use \"{{{text}}}\" to refer to a variable that \
+                 `when` captures"
             ),
         );
         return None;
@@ -242,7 +250,7 @@ fn variable(
         at.error(
             key,
             format!(
-                "`{by}` takes no {name} from its messages, only {}",
+                "`{by}` does not capture {{{name}}}, only {}",
                 taken.join(", ")
             ),
         );

@@ -86,7 +86,10 @@ impl Property for Response {
                     && context.is_calm_since(cause.time_ns)
                 {
                     tally.broken(context, sent.src, [&cause, sent], |_| {
-                        format!("took {:.3} s for it", after_ns as f64 / 1e9)
+                        format!(
+                            "took {:.3} s to send the required message",
+                            after_ns as f64 / 1e9
+                        )
                     });
                 }
             }
@@ -114,7 +117,7 @@ impl Property for Response {
             if sent.time_ns + within_ns < context.now_ns {
                 tally.broken(context, debtor(sent, context), [sent], |rule| {
                     format!(
-                        "had a message that was never followed by {}",
+                        "sent or received a message that was never followed by {}",
                         rule.others_for(facts)
                     )
                 });

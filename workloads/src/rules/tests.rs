@@ -118,12 +118,12 @@ fn the_wrong_message_is_named_with_the_one_that_it_contradicts() {
     );
     assert_eq!(
         result.summary,
-        r#"Rule: n2 says src "n2" for term 1.0, but n0 had said "n0"."#
+        r#"Rule "Rule" violated: n2 sent src "n2" for term 1.0, but n0 had sent "n0"."#
     );
     assert_eq!(result.anomalies[0].messages, [0, 2]);
     assert_eq!(
         judge(rule, "n0>n1 led term=1").summary,
-        r#"Not tested: no node sent {"type":"lead","term":"{term}"}. The types that they sent: led."#
+        r#"Not tested: no node sent {"type":"lead","term":"{term}"}. Message types seen: led."#
     );
 }
 

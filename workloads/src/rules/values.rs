@@ -24,7 +24,7 @@ impl Property for One {
             if !number::same(agreed, value) {
                 tally.broken(context, sent.src, [first, sent], |rule| {
                     let (group, other) = (rule.group(facts), &context.names[first.src]);
-                    format!("says {name} {value}{group}, but {other} had said {agreed}")
+                    format!("sent {name} {value}{group}, but {other} had sent {agreed}")
                 });
             }
         });
@@ -65,7 +65,7 @@ impl Property for Rises {
             });
             if let Some((earlier, before)) = wrong {
                 tally.broken(context, sent.src, [earlier, sent], |rule| {
-                    format!("says {name} {value} after {before}{}", rule.group(facts))
+                    format!("sent {name} {value} after {before}{}", rule.group(facts))
                 });
             }
             let kept = if group.len() == 1 { 1 } else { MAX_RECENT };
@@ -119,7 +119,7 @@ impl Property for Lamport {
                 read.find(|(_, heard)| order(time, heard) != Some(Greater))
             {
                 tally.broken(context, sent.src, [earlier, sent], |_| {
-                    format!("says {name} {time} and had received {heard}")
+                    format!("sent {name} {time} after receiving {heard}")
                 });
             }
         });

@@ -61,7 +61,9 @@ impl<R> Guarded<R> {
         result.map_err(|reason| {
             CheckResult::unknown(
                 self.name,
-                format!("The check itself failed ({reason}). This is a mistake in Splitbrain."),
+                format!(
+                    "Internal error: the check panicked ({reason}). This is a bug in Splitbrain."
+                ),
             )
         })
     }
@@ -70,6 +72,6 @@ impl<R> Guarded<R> {
 fn text_of(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("without a reason")
+        .unwrap_or("no panic message")
         .to_owned()
 }

@@ -33,7 +33,7 @@ pub(super) fn check(
         return None;
     }
     let told: Vec<String> = limits.iter().map(Limit::describe).collect();
-    let summary = format!("{}.", told.join("; "));
+    let summary = format!("{}.", told.join(". "));
     let mut findings = Findings::new();
     for limit in limits.iter().filter(|limit| limit.is_exceeded()) {
         findings.add(|| Anomaly::new(limit.anomaly, format!("{}.", limit.describe())));
@@ -58,7 +58,7 @@ fn limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Li
         limits.push(Limit {
             anomaly: "too-many-messages",
             figure: "messages_per_op",
-            what: "Messages between nodes per operation".to_owned(),
+            what: "Inter-node messages per operation".to_owned(),
             unit: "",
             measured: (stats.ops.invoked > 0).then_some(stats.messages.per_op),
             allowed,
@@ -71,7 +71,7 @@ fn limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Li
             "latency_ms_median",
             median,
         ),
-        (options.max_latency_max, "Greatest", "latency_ms_max", max),
+        (options.max_latency_max, "Maximum", "latency_ms_max", max),
     ] {
         limits.extend(allowed.map(|allowed| Limit {
             anomaly: "too-slow",
@@ -92,12 +92,12 @@ fn latency(stats: &Stats, checks: &[CheckResult]) -> (&'static str, Option<f64>,
         .find_map(|check| check.figures.get(STABLE_LATENCY_MS));
     if let Some(stable) = stable {
         let at = |quantile: &str| stable.get(quantile).and_then(Value::as_f64);
-        return ("latency until every node has it", at("p50"), at("max"));
+        return ("latency until all nodes have a value", at("p50"), at("max"));
     }
     let any = stats.ops.ok > 0;
     let latency = &stats.latency_ms;
     (
-        "latency of an operation",
+        "operation latency",
         any.then_some(latency.p50),
         any.then_some(latency.max),
     )
@@ -117,8 +117,8 @@ impl Limit {
             ..
         } = self;
         match self.measured {
-            Some(measured) => format!("{what}: {measured:.1}{unit}, allowed are {allowed}{unit}"),
-            None => format!("{what}: nothing to measure, allowed are {allowed}{unit}"),
+            Some(measured) => format!("{what}: {measured:.1}{unit} (limit: {allowed}{unit})"),
+            None => format!("{what}: not measured (limit: {allowed}{unit})"),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::run::{Anomaly, CheckResult, Findings};
+use checker::run::{Anomaly, CheckResult, Findings, display_text};
 
 use crate::Event;
 use crate::event::{NodeEvent, NodeEventKind, ProblemEvent};
@@ -79,7 +79,7 @@ impl Reported {
     fn into_anomaly(self) -> Anomaly {
         let mut anomaly = self.anomaly;
         if self.more > 0 {
-            anomaly.summary += &format!(" ({} more like it)", self.more);
+            anomaly.summary += &format!(" ({} more like this)", self.more);
         }
         anomaly
     }
@@ -87,10 +87,11 @@ impl Reported {
 
 /// What happened, and what to do about it.
 fn sentence(event: &ProblemEvent) -> String {
+    let what = display_text(&event.what);
     if event.hint.is_empty() {
-        event.what.clone()
+        what.into_owned()
     } else {
-        format!("{} {}", event.what, event.hint)
+        format!("{what} {}", display_text(&event.hint))
     }
 }
 
@@ -124,8 +125,8 @@ impl ProblemCheck {
 
     fn otherwise(&self) -> String {
         let mut text = match self.log.judge {
-            Judge::Crash => "No node ended by itself.",
-            _ => "Every line was a message that the protocol allows.",
+            Judge::Crash => "No crashes.",
+            _ => "No protocol violations.",
         }
         .to_owned();
         for (problem, count) in &self.notes {
@@ -134,7 +135,7 @@ impl ProblemCheck {
             } else {
                 &format!("{count} times")
             };
-            text += &format!(" Noticed {times}: {}", problem.def().doc);
+            text += &format!(" Note (seen {times}): {}", problem.def().doc);
         }
         text
     }

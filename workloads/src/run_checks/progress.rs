@@ -11,6 +11,7 @@ use crate::monitor::Monitor;
 use crate::operations::Required;
 use crate::options::RunOptions;
 use crate::problem::Judge;
+use crate::words::counted;
 use crate::workload::Workload;
 
 /// A run in which nothing was acknowledged says nothing, and never passes.
@@ -122,8 +123,8 @@ impl Progress {
             tally.is_some_and(|tally| self.faults_explain(tally))
         };
         Some(format!(
-            "Not tested: no {} was ever acknowledged, which the faults may explain. A run without \
-             --nemesis would tell.",
+            "Not tested: no {} was ever acknowledged, possibly because of the faults. Run without \
+             --nemesis to find out.",
             self.required.iter().find(is_it)?.kind
         ))
     }
@@ -132,18 +133,21 @@ impl Progress {
     /// Where something else is wrong that is its consequence; otherwise it is no node's fault.
     fn never_asked(&self) -> Option<String> {
         if !self.any_ready && self.invoked == 0 {
-            return Some("Not tested: no node ever got ready.".to_owned());
+            return Some("Not tested: no node became ready.".to_owned());
         }
         let lacking = self.required.iter();
         let mut lacking = lacking.filter(|one| !self.by_f.contains_key(one.f));
         let kinds: Vec<&str> = lacking.clone().map(|one| one.kind).collect();
         let why = match lacking.next()?.waits_for {
-            Some(name) => format!("No answer told a {{{name}}} for it."),
-            None => "Raise the rate or the time limit.".to_owned(),
+            Some(name) => format!(
+                "The request needs a value for {{{name}}}, but no response \
+                provided one."
+            ),
+            None => "Increase the rate or the time limit.".to_owned(),
         };
         Some(format!(
-            "Not tested: no {} was ever issued. {why}",
-            kinds.join(", no ")
+            "Not tested: no {} request was ever sent. {why}",
+            kinds.join(" or ")
         ))
     }
 
@@ -169,7 +173,7 @@ impl Progress {
 
     fn although_healed(&self) -> &'static str {
         if self.any_fault {
-            ", although every fault was healed before"
+            ", even after all faults had healed"
         } else {
             ""
         }
@@ -182,8 +186,8 @@ impl Progress {
             return String::new();
         }
         format!(
-            " The nodes sent each other {per_op} messages for each operation, which may keep them \
-             too busy: do not forward what was forwarded before, and do not answer an answer."
+            " The nodes exchanged {per_op} messages per operation, which may have overloaded \
+             them. Do not forward a message twice or respond to a response."
         )
     }
 }
@@ -196,8 +200,8 @@ impl Tally {
             .map(|(name, count)| format!("{count} {name}"))
             .collect();
         let text = format!(
-            "No {kind} was ever acknowledged: {} asked, {}. Does the program handle {kind}, and \
-             answer it every time?",
+            "No {kind} was ever acknowledged ({} sent: {}). Check that the program handles {kind} \
+             and responds to every request.",
             self.asked,
             errors.join(", "),
         );
@@ -242,21 +246,18 @@ impl FinalTally {
             } else {
                 format!(": {text:?}")
             };
-            let asked = self.asked;
-            let what = format!(
-                "{node} is stuck: the last of its {asked} final requests was answered with \
-                 {name}{text}, again and again"
-            );
+            let asked = counted(self.asked, "final request");
+            let what = format!("{node} is stuck: after {asked}, it still returned {name}{text}");
             return Some(("stuck", what));
         }
         if self.ok == 0 {
             let what = format!(
-                "{node} answered none of its last {} requests successfully",
-                self.asked
+                "{node} is unresponsive: {} at the end of the run got no successful response",
+                counted(self.asked, "request")
             );
             return Some(("no-answer", what));
         }
-        let what = || format!("{node} stopped answering: its last request got no answer");
+        let what = || format!("{node} stopped responding: its last request got no response");
         (!self.unanswered.is_empty()).then(|| ("no-answer", what()))
     }
 }
@@ -293,7 +294,7 @@ impl Monitor for Progress {
             findings = findings.then(self.never_acknowledged()).then(self.silent());
         }
         let mut doubt = match self.cut_short {
-            true => Some("The run was stopped before it could tell.".to_owned()),
+            true => Some("The run was stopped before progress could be checked.".to_owned()),
             false => self.never_asked().or_else(|| self.never_available()),
         };
         if self.is_skipped {
@@ -308,7 +309,7 @@ impl Monitor for Progress {
         }
         match doubt {
             Some(doubt) if findings.is_empty() => CheckResult::unknown(Self::NAME, doubt),
-            _ => findings.into_result(Self::NAME, "Every node started and kept answering."),
+            _ => findings.into_result(Self::NAME, "Every node started and kept responding."),
         }
     }
 }

@@ -146,18 +146,20 @@ fn sentences(stale: &[Exchange], gap: Option<i128>) -> String {
         .iter()
         .try_fold(0, |sum: i128, stale| sum.checked_add(lag(&stale[1])?));
     let conclusion = match gap {
-        Some(gap) if total_lag == Some(gap) => format!(" That is the whole difference of {gap}."),
+        Some(gap) if total_lag == Some(gap) => {
+            format!(" This accounts for the entire difference of {gap}.")
+        }
         _ => String::new(),
     };
     let advice = match Service::at(service) {
         Some(Service::SeqKv) => {
-            "a node sees the newest state only after it has written a new value"
+            "a node is guaranteed to see the latest state only after it writes a new value"
         }
-        _ => "it is safe only for keys that are written once",
+        _ => "use it only for keys that are written once",
     };
     format!(
-        "{node} received stale data from {service}: {}.{conclusion} The service may do this: \
-         {advice}.",
+        "{node} received stale data from {service}: {}.{conclusion} The service allows stale \
+         reads: {advice}.",
         listed(&items)
     )
 }

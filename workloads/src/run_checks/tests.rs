@@ -94,7 +94,7 @@ fn nothing_asked_is_no_pass() {
     let judgement = judge(&[]);
     let progress = named(&judgement, "progress");
     assert_eq!(progress.verdict, Verdict::Unknown);
-    assert!(progress.summary.contains("no node ever got ready"));
+    assert!(progress.summary.contains("no node became ready"));
     let ready = Event::Node(NodeEvent {
         time_ns: 0,
         node: "n0".into(),
@@ -104,7 +104,7 @@ fn nothing_asked_is_no_pass() {
     assert!(
         named(&judgement, "progress")
             .summary
-            .contains("Raise the rate")
+            .contains("Increase the rate")
     );
 }
 
@@ -117,7 +117,7 @@ fn nothing_acknowledged_is_no_pass() {
     let progress = named(&judgement, "progress");
     assert_eq!(progress.anomalies[0].kind, "no-answer");
     assert!(
-        progress.summary.contains("2 asked, 1 node-down, 1 timeout"),
+        progress.summary.contains("2 sent: 1 node-down, 1 timeout"),
         "{}",
         progress.summary
     );
@@ -157,7 +157,7 @@ fn many_messages_are_named_as_what_may_keep_a_node_from_answering() {
     assert!(
         named(&busy, "progress")
             .summary
-            .contains("500 messages for each operation")
+            .contains("500 messages per operation")
     );
 }
 
@@ -171,8 +171,7 @@ fn a_note_is_no_violation_but_it_is_said() {
     assert_eq!(protocol.verdict, Verdict::Valid);
     assert_eq!(
         protocol.summary,
-        "Every line was a message that the protocol allows. Noticed 2 times: A request was \
-         answered more than once."
+        "No protocol violations. Note (seen 2 times): A request received more than one response."
     );
 }
 
@@ -224,7 +223,7 @@ fn problems_of_one_kind_and_node_are_told_once() {
     assert_eq!(protocol.anomalies.len(), 2);
     assert_eq!(
         protocol.anomalies[0].summary,
-        "n1 did something. Do it otherwise. (41 more like it)"
+        "n1 did something. Do it otherwise. (41 more like this)"
     );
     assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
     assert_eq!(protocol.figures["late-reply"], 1);
@@ -312,7 +311,7 @@ fn limits_are_judged_when_given() {
     assert_eq!(limits.anomalies.len(), 1);
     assert_eq!(
         limits.summary,
-        "Messages between nodes per operation: 3.0, allowed are 2.5."
+        "Inter-node messages per operation: 3.0 (limit: 2.5)."
     );
     let messages = &judgement.stats.messages;
     assert_eq!(

@@ -10,7 +10,7 @@ use super::{Check, Expected, GivenFile, Scenario, Subject};
 use crate::options::{LONGEST_S, MOST_POINTS, unknown};
 use crate::toml_file::{At, number};
 
-/// A check looks at a file, an exit code, the response to a GET, or the traffic on links.
+/// A check on a file, an exit code, the response to a GET request, or the traffic on links.
 #[derive(Deserialize, JsonSchema)]
 #[schemars(extend("allOf" = [{"oneOf": [
     {"required": ["file"]},
@@ -19,49 +19,51 @@ use crate::toml_file::{At, number};
     {"required": ["traffic"]},
 ]}]))]
 pub(super) struct WrittenCheck {
-    /// What must hold, in a few words.
-    #[schemars(example = "what must hold")]
+    /// A short description of the expected result.
+    #[schemars(example = "the expected result")]
     name: String,
-    /// What it is worth.
+    /// Points for the check.
     #[serde(default = "number::<1, u32>")]
     #[schemars(range(min = 0, max = MOST_POINTS))]
     points: u32,
-    /// How long it may take after the last program in the foreground has ended, in seconds.
+    /// Maximum time to wait for the check to pass after the last foreground process exits, in
+    /// seconds.
     #[serde(default = "number::<5, f64>")]
     #[schemars(range(min = 0, max = LONGEST_S))]
     within_s: f64,
-    /// A file below --dir.
+    /// The file to check, relative to --dir.
     file: Option<String>,
-    /// The process that has to exit or to answer.
+    /// The process whose exit code or HTTP response is checked.
     process: Option<String>,
-    /// The exit code.
+    /// The expected exit code.
     exit: Option<i32>,
-    /// The path of a GET.
+    /// The path to request with GET.
     #[schemars(regex(pattern = "^/"), example = "/kv/k1")]
     get: Option<String>,
-    /// The status of the answer.
+    /// The expected HTTP status code.
     #[serde(default = "number::<200, u16>")]
     status: u16,
-    /// The text; white space at the ends of lines does not count.
+    /// The expected contents. Trailing whitespace on each line is ignored.
     equals: Option<String>,
-    /// A part of it.
+    /// A string that the contents must include.
     contains: Option<String>,
-    /// A regular expression that finds something in it.
+    /// A regular expression that must match somewhere in the contents.
     matches: Option<String>,
-    /// Its lines, in any order.
+    /// The expected lines, in any order.
     lines_sorted: Option<String>,
-    /// The path of a [[file]]: every byte of it.
+    /// The path of a [[file]] that the contents must match byte for byte.
     same_as: Option<String>,
-    /// Traffic that must all have crossed the links.
+    /// Traffic conditions, all of which must be met.
     #[schemars(length(min = 1))]
     traffic: Option<Vec<RawTraffic>>,
     /// Inverts the check: it fails if the condition holds.
     #[serde(default)]
     not: bool,
-    /// Whether the run earns no points at all when this check fails.
+    /// Whether the run scores zero points if this check fails.
     #[serde(default)]
     required: bool,
-    /// Text that follows the failure message: why the check exists, and what to do.
+    /// Text to append to the failure message, such as the reason for the check and how to fix the
+    /// failure.
     explanation: Option<String>,
 }
 
@@ -75,7 +77,7 @@ impl WrittenCheck {
             (Some(path), None, None, _, None) => {
                 inside(at, "file", &path);
                 let Some(expected) = expected else {
-                    let message = "say what the file must hold: equals, contains, matches, \
+                    let message = "a file check needs one of equals, contains, matches, \
                                    lines_sorted or same_as";
                     at.error("file", message);
                     return None;
@@ -85,7 +87,7 @@ impl WrittenCheck {
             (None, Some(code), None, Some(process), None) => {
                 if scenario.process(&process).is_some_and(|p| p.is_background) {
                     let message =
-                        format!("`{process}` runs in the background and is stopped in the end");
+                        format!("cannot check the exit code of background process `{process}`");
                     at.error("process", message);
                 }
                 Subject::Exit { process, code }
@@ -100,8 +102,8 @@ impl WrittenCheck {
                 Subject::Traffic(all.into_iter().map(|raw| raw.read(at, scenario)).collect())
             }
             _ => {
-                let message = "a check looks at one thing: a `file`, the `exit` of a `process`, \
-                               the response of a `process` to a `get`, or `traffic`";
+                let message = "a check needs exactly one of: `file`, `process` with `exit`, \
+                               `process` with `get`, or `traffic`";
                 at.error("", message);
                 return None;
             }
@@ -130,7 +132,7 @@ impl WrittenCheck {
             .filter_map(|(key, text)| Some((key, text.as_ref()?)));
         let (key, text) = given.next()?;
         if let Some((second, _)) = given.next() {
-            let message = format!("`{key}` is given as well: only one of them can be");
+            let message = format!("`{key}` and `{second}` cannot be used together");
             at.error(second, message);
         }
         let expected = match key {
@@ -139,7 +141,7 @@ impl WrittenCheck {
             "lines_sorted" => Ok(Expected::lines(text)),
             "matches" => Regex::new(text)
                 .map(Expected::Matches)
-                .map_err(|error| format!("`{text}` is no regular expression: {error}")),
+                .map_err(|error| format!("invalid regular expression `{text}`: {error}")),
             _ => same_as(text, &scenario.files),
         };
         Some(expected.unwrap_or_else(|message| {
@@ -153,7 +155,7 @@ impl WrittenCheck {
 fn same_as(path: &str, files: &[GivenFile]) -> Result<Expected, String> {
     let given = files.iter().find(|file| file.path == path);
     let known = files.iter().map(|file| file.path.as_str());
-    let given = given.ok_or_else(|| unknown("file of a [[file]]", path, known))?;
+    let given = given.ok_or_else(|| unknown("[[file]] path", path, known))?;
     Ok(Expected::Same {
         path: path.to_owned(),
         text: given.text.clone(),

@@ -111,8 +111,8 @@ impl Expected {
     pub fn describe(&self) -> String {
         match self {
             Self::Equals(text) => quoted(text),
-            Self::Contains(part) => format!("something with {}", quoted(part)),
-            Self::Matches(pattern) => format!("something that matches /{pattern}/"),
+            Self::Contains(part) => format!("text containing {}", quoted(part)),
+            Self::Matches(pattern) => format!("text matching /{pattern}/"),
             Self::Lines(lines) => {
                 format!("these lines in any order: {}", quoted(&lines.join("\n")))
             }
@@ -129,9 +129,9 @@ fn same(text: &str, wanted: &str, description: String) -> Result<(), Mismatch> {
     let pairs = text.bytes().zip(wanted.bytes());
     let alike = pairs.take_while(|(one, other)| one == other).count();
     let difference = match (text.len(), wanted.len()) {
-        (found, all) if alike == found => format!("the last {} are missing", all - found),
-        (found, all) if alike == all => format!("{} bytes are too much", found - all),
-        _ => format!("byte {alike}, counted from 0, is the first that differs"),
+        (found, _) if alike == found => format!("truncated at offset {found}"),
+        (_, all) if alike == all => format!("extra data at offset {all}"),
+        _ => format!("first difference at offset {alike}"),
     };
     Err(Mismatch {
         found: format!("{} bytes", text.len()),
@@ -165,11 +165,8 @@ fn first_difference(found: &str, wanted: &str) -> Option<String> {
             quoted(one),
             quoted(other)
         ))),
-        (None, Some(other)) => Some(Some(format!(
-            "line {number}, {}, is missing",
-            quoted(other)
-        ))),
-        (Some(one), None) => Some(Some(format!("line {number}, {}, is too much", quoted(one)))),
+        (None, Some(other)) => Some(Some(format!("missing line {number}: {}", quoted(other)))),
+        (Some(one), None) => Some(Some(format!("unexpected line {number}: {}", quoted(one)))),
     })?
 }
 
@@ -206,8 +203,8 @@ mod tests {
             said(&expected, "k1=alpha\nk2="),
             r#"found "k1=alpha\nk2=", expected "k1=alpha\nk2=beta": line 2 is "k2=", expected "k2=beta""#
         );
-        assert!(said(&expected, "k1=alpha").ends_with(r#"line 2, "k2=beta", is missing"#));
-        assert!(said(&expected, "k1=alpha\nk2=beta\nx").ends_with(r#"line 3, "x", is too much"#));
+        assert!(said(&expected, "k1=alpha").ends_with(r#"missing line 2: "k2=beta""#));
+        assert!(said(&expected, "k1=alpha\nk2=beta\nx").ends_with(r#"unexpected line 3: "x""#));
     }
 
     #[test]
@@ -221,21 +218,19 @@ mod tests {
         for (text, what) in [
             (
                 "ab",
-                format!("found 2 bytes, {wanted}: the last 2 are missing"),
+                format!("found 2 bytes, {wanted}: truncated at offset 2"),
             ),
             (
                 "",
-                format!("found 0 bytes, {wanted}: the last 4 are missing"),
+                format!("found 0 bytes, {wanted}: truncated at offset 0"),
             ),
             (
                 "abc\n\n",
-                format!("found 5 bytes, {wanted}: 1 bytes are too much"),
+                format!("found 5 bytes, {wanted}: extra data at offset 4"),
             ),
             (
                 "aBc\n",
-                format!(
-                    "found 4 bytes, {wanted}: byte 1, counted from 0, is the first that differs"
-                ),
+                format!("found 4 bytes, {wanted}: first difference at offset 1"),
             ),
         ] {
             assert_eq!(said(&expected, text), what);
@@ -247,13 +242,13 @@ mod tests {
         assert_eq!(said(&Expected::contains("beta"), "alphabetabeta"), "right");
         assert_eq!(
             said(&Expected::contains("gamma"), "x"),
-            r#"found "x", expected something with "gamma""#
+            r#"found "x", expected text containing "gamma""#
         );
         let pattern = Expected::Matches(Regex::new("^k[12]=").expect("a pattern"));
         assert_eq!(said(&pattern, "k2=3"), "right");
         assert_eq!(
             said(&pattern, "k3=3"),
-            r#"found "k3=3", expected something that matches /^k[12]=/"#
+            r#"found "k3=3", expected text matching /^k[12]=/"#
         );
         let lines = Expected::lines("b\na");
         assert_eq!(said(&lines, "a\nb\n"), "right");

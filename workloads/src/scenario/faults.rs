@@ -9,19 +9,20 @@ use super::{Begin, Disturbance, LinkFlaw, Loss, Scenario, ScenarioFault};
 use crate::options::{LONGEST_S, MOST_OFTEN};
 use crate::toml_file::At;
 
-/// A link that lets nothing through.
+/// Blocks all traffic on a link.
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct Cut {
-    /// Who opens connections.
+    /// The process that opens the connections.
     #[schemars(example = &"peer0")]
     from: String,
-    /// The program at the other end: it stands in the `needs` of this one.
+    /// The process that accepts the connections. It must be listed in the `needs` of `from`.
     #[schemars(example = &"peer1")]
     to: String,
-    /// From when on, in seconds after all were ready; always if absent.
+    /// Start time, in seconds after all background processes are ready. By default, the link is cut
+    /// from the start.
     #[schemars(range(min = 0, max = LONGEST_S))]
     at_s: Option<f64>,
-    /// When it is healed, counted in the same way; never if absent.
+    /// Time at which the link is healed, measured like `at_s`. By default, it is never healed.
     #[schemars(range(min = 0, max = LONGEST_S))]
     heal_s: Option<f64>,
     #[serde(default)]
@@ -32,27 +33,29 @@ pub(super) struct Cut {
 pub(super) struct Fault {
     #[serde(flatten)]
     fault: ScenarioFault,
-    /// When, in seconds after all were ready; always if nothing is said.
+    /// Start time, in seconds after all background processes are ready. By default, the fault is
+    /// active from the start.
     #[schemars(range(min = 0, max = LONGEST_S))]
     at_s: Option<f64>,
-    /// When this number of HTTP answers came back on a link.
+    /// Starts the fault after a given number of HTTP responses on a link.
     after_responses: Option<AfterResponses>,
-    /// How long, in seconds; to the end if absent. A killed process starts again then.
+    /// Duration in seconds, after which a killed process restarts. By default, the fault lasts
+    /// until the run ends.
     #[schemars(range(min = 0, max = LONGEST_S))]
     for_s: Option<f64>,
 }
 
 #[derive(Deserialize, JsonSchema)]
 struct AfterResponses {
-    /// Who asks,
+    /// The process that sends the requests.
     from: String,
-    /// and who answers.
+    /// The process that responds.
     to: String,
-    /// How many.
+    /// Number of responses.
     #[schemars(range(min = 1, max = MOST_OFTEN))]
     count: u64,
-    /// A regular expression for "METHOD PATH", a newline and the body of a request. If set, only
-    /// 2xx responses to matching requests count.
+    /// If set, only 2xx responses to requests that match this regular expression count. It is
+    /// matched against "METHOD PATH", a newline and the body.
     request: Option<String>,
 }
 
@@ -60,7 +63,8 @@ impl Cut {
     pub(super) fn read(self, at: &mut At<'_, '_>, scenario: &Scenario) -> Disturbance {
         let for_s = self.heal_s.map(|heal_s| heal_s - self.at_s.unwrap_or(0.0));
         if for_s.is_some_and(|for_s| for_s <= 0.0) {
-            let message = "`heal_s` is not later than `at_s`: both count from the beginning";
+            let message = "`heal_s` must be greater than `at_s` (both are measured from the \
+                           start)";
             at.error("heal_s", message);
         }
         let fault = Fault {
@@ -86,7 +90,7 @@ impl Fault {
             }
         }
         if self.at_s.is_some() && self.after_responses.is_some() {
-            let message = "a fault begins at_s seconds or after_responses, not both";
+            let message = "`at_s` and `after_responses` cannot be used together";
             at.error("after_responses", message);
         }
         let begins = match (self.after_responses, self.at_s) {

@@ -54,52 +54,55 @@ pub struct Scenario {
     pub workload: Option<Settings>,
 }
 
-/// A program of the cluster.
+/// A process in the cluster.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 pub struct Process {
-    /// Its name, unique in the scenario: letters, digits, - and _.
+    /// The process name, which must be unique in the scenario. Use letters, digits, - and _.
     #[schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9_.-]*$"), example = &"peer0")]
     pub name: String,
-    /// Its directory, below that of all programs (--dir), where it works; its name if absent.
+    /// The working directory, relative to --dir. Defaults to the process name.
     #[serde(default)]
     pub dir: String,
-    /// A directory into which all programs are copied once more, for a second instance that shares
-    /// no files with the first. `dir` is relative to it.
+    /// A directory that receives a separate copy of all programs, so that a second instance shares
+    /// no files with the first. `dir` is then relative to this directory.
     #[schemars(regex(pattern = "^[A-Za-z0-9_-]+$"), example = &"second")]
     pub copy: Option<String>,
-    /// What is done once before anything starts; it takes no time of the program's own.
+    /// A build command that runs once before any process starts. It does not count toward the
+    /// process's timeouts.
     #[serde(default)]
     pub build: Vec<String>,
     /// The program and its arguments.
     #[schemars(length(min = 1), extend("examples" = [["go", "run", "."]]))]
     pub command: Vec<String>,
-    /// The programs that it connects to, each by a link of its own: it finds `PEER_<NAME>_HOST` and
-    /// `PEER_<NAME>_PORT`.
+    /// The processes that this one connects to. Each gets a separate link, whose address is in
+    /// `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT`.
     #[serde(default)]
     pub needs: Vec<String>,
     /// Programs that it knows by another name: that name, and the program's own.
     #[serde(skip)]
     pub calls: Vec<(String, String)>,
-    /// On how many ports it listens: PORT, or PORTS with commas. One if others need it.
+    /// Number of ports to listen on, passed in `PORT` and in `PORTS` (comma-separated). Defaults to
+    /// 1 if another process needs this one.
     #[serde(default)]
     #[schemars(range(min = 0, max = MOST_PORTS))]
     pub ports: usize,
-    /// Whether it runs for as long as the scenario, and the others do not wait for its end; yes if
-    /// it has a port.
+    /// Whether the process runs in the background until the scenario ends. Defaults to true if it
+    /// listens on a port.
     #[serde(default, rename = "background")]
     pub is_background: bool,
-    /// How long it may take to accept connections, in seconds.
+    /// Timeout for the process to start accepting connections, in seconds.
     #[serde(default = "number::<10, f64>")]
     #[schemars(range(min = 0, max = LONGEST_S))]
     pub ready_s: f64,
-    /// How long it may run in the foreground, in seconds.
+    /// Timeout for a foreground process to exit, in seconds.
     #[serde(default = "number::<30, f64>")]
     #[schemars(range(min = 0, max = LONGEST_S))]
     pub timeout_s: f64,
-    /// Whether it may still be running after `timeout_s`. It is then stopped without a failure.
+    /// Whether the process may still be running after `timeout_s`. If true, it is stopped without
+    /// causing a failure.
     #[serde(default)]
     pub may_time_out: bool,
-    /// More of its environment.
+    /// Additional environment variables.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
 }
@@ -107,16 +110,16 @@ pub struct Process {
 /// The most ports that a process can listen on: all processes share the free ports of the machine.
 const MOST_PORTS: usize = 100;
 
-/// A file that the scenario lays down. What a program that was handed in has in its place is gone.
+/// A file that the scenario creates. It overwrites any submitted file at the same path.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct GivenFile {
-    /// Below the directory of all programs (--dir).
+    /// The file's path, relative to --dir.
     #[schemars(example = "client/names.txt")]
     pub path: String,
-    /// What it holds.
+    /// The file's contents.
     #[schemars(example = &"hello")]
     pub text: String,
-    /// Number of copies. They are made when the scenario is read.
+    /// Number of times to repeat `text` in the file.
     #[serde(default = "number::<1, usize>")]
     times: usize,
 }
@@ -133,91 +136,92 @@ pub struct Disturbance {
     pub lasts_s: Option<f64>,
 }
 
-/// What is done to a link or to a process.
+/// A fault on a link or a process.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum ScenarioFault {
-    /// Something is wrong with the way from one process to another.
+    /// A fault on the link from one process to another.
     Link {
-        /// Who opens connections.
+        /// The process that opens the connections.
         #[schemars(example = &"peer0")]
         from: String,
-        /// The program at the other end: it stands in the `needs` of this one.
+        /// The process that accepts the connections. It must be listed in the `needs` of `from`.
         #[schemars(example = &"peer1")]
         to: String,
-        /// What is wrong.
+        /// The kind of link fault.
         #[serde(flatten)]
         flaw: LinkFlaw,
     },
-    /// A process gets a signal.
+    /// A signal sent to a process.
     Signal {
-        /// Which process.
+        /// The target process.
         #[schemars(example = &"peer1")]
         process: String,
-        /// Which signal.
+        /// The signal to send.
         #[serde(flatten)]
         signal: Signal,
     },
 }
 
-/// What can be done to a process.
+/// A process fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "lowercase")]
 pub enum Signal {
-    /// It is ended with SIGKILL.
+    /// Kills the process with SIGKILL.
     Kill,
-    /// It is stopped.
+    /// Suspends the process.
     Pause,
 }
 
-/// What can be wrong with a link.
+/// A link fault.
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "lowercase")]
 pub enum LinkFlaw {
-    /// Nothing gets through.
+    /// Blocks all traffic.
     Cut {
-        /// How that looks.
+        /// How the failure appears to the client: reset, close or no response.
         #[serde(default)]
         how: Loss,
     },
-    /// Bytes arrive later.
+    /// Adds latency.
     Delay {
-        /// So much later in each direction, in milliseconds.
+        /// Added latency in each direction, in milliseconds.
         #[schemars(range(min = LEAST, max = MOST_OFTEN), example = 100)]
         latency_ms: f64,
     },
-    /// Some of the connections are lost.
+    /// Drops a fraction of the connections.
     Loss {
-        /// How many of them, from 0 to 1.
+        /// Probability that a connection is dropped, from 0 to 1.
         #[schemars(range(min = LEAST, max = 1), example = 0.2)]
         probability: f64,
-        /// How that looks.
+        /// How the failure appears to the client: reset, close or no response.
         #[serde(default)]
         how: Loss,
-        /// Number of bytes that arrive before, in one direction; with 0, nothing ever does.
+        /// Number of bytes to deliver in one direction before the connection is dropped. With 0, no
+        /// data is delivered.
         #[serde(default)]
         after_bytes: u64,
-        /// Maximum number of connections that are lost; no limit if absent.
+        /// Maximum number of connections to drop. Unlimited by default.
         count: Option<u64>,
     },
-    /// Bytes arrive slowly.
+    /// Limits bandwidth.
     Slow {
-        /// Maximum number of bytes a second in each direction.
+        /// Maximum bytes per second in each direction.
         #[schemars(range(min = LEAST, max = MOST_OFTEN), example = 1000)]
         bytes_per_s: f64,
     },
 }
 
-/// How a connection on which nothing gets through looks to those who opened it.
+/// How a failed connection appears to the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Loss {
-    /// It is reset.
+    /// The connection is reset.
     #[default]
     Reset,
-    /// No answer comes.
+    /// The client receives no response.
     BlackHole,
-    /// It ends, as if all had been said.
+    /// The connection is closed normally.
     Close,
 }
 

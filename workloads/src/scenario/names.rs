@@ -15,7 +15,7 @@ pub(super) fn is_process(at: &mut At<'_, '_>, key: &str, name: &str, scenario: &
 /// A path must not lead out of the directory of all programs.
 pub(super) fn inside(at: &mut At<'_, '_>, key: &str, path: &str) {
     if path.starts_with('/') || path.split('/').any(|part| part == "..") {
-        let message = format!("`{path}` leads out of the directory of the programs (--dir)");
+        let message = format!("path `{path}` is outside the program directory (--dir)");
         at.error(key, message);
     }
 }

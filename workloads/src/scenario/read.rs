@@ -16,9 +16,9 @@ use crate::workload_file::Find;
 /// A scenario is no place for larger files.
 const MAX_BYTES: usize = 64 * 1024 * 1024;
 
-/// A scenario as it is written.
+/// A scenario file: a cluster of processes, with its faults and checks.
 #[derive(Deserialize, JsonSchema)]
-#[schemars(title = "A scenario of Splitbrain", extend("allOf" = [{"anyOf": [
+#[schemars(title = "Splitbrain scenario", extend("allOf" = [{"anyOf": [
     {"required": ["check"]},
     {"properties": {"scenario": {"required": ["workload"]}}},
 ]}]))]
@@ -43,27 +43,27 @@ pub(super) struct ScenarioFile {
 
 #[derive(Deserialize, JsonSchema)]
 struct Head {
-    /// Its name in tables and documents.
+    /// The scenario's name, used in tables and reports.
     #[schemars(example = "my-cluster")]
     name: String,
-    /// One line for lists.
+    /// A one-line description, shown in listings.
     title: Option<String>,
-    /// What clients of the harness do, and what is judged by it: "quorum-kv", or a workload file
-    /// beside this one.
+    /// The workload that Splitbrain's clients run and check: "quorum-kv", or the path to a workload
+    /// file relative to this file.
     #[schemars(regex(pattern = r"^quorum-kv$|\.toml$"), example = NAME)]
     workload: Option<String>,
 }
 
-/// A process reaches another one than it thinks.
+/// Redirects one of a process's links to a different process.
 #[derive(Deserialize, JsonSchema)]
 struct Call {
-    /// Which process.
+    /// The process whose link is redirected.
     #[schemars(example = &"peer1")]
     process: String,
-    /// The name in its `needs`: `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT` lead elsewhere.
+    /// The entry in `needs` whose `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT` are redirected.
     #[schemars(example = &"peer0")]
     name: String,
-    /// To this process.
+    /// The process that receives the connections instead.
     #[schemars(example = &"peer2")]
     is: String,
 }
@@ -131,12 +131,12 @@ fn processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetu
     for (i, process) in all.iter_mut().enumerate() {
         let (at, name) = (&mut file.at(&format!("process.{i}")), &process.name);
         if names[..i].contains(name) {
-            let message = format!("the name `{name}` is taken by a process above");
+            let message = format!("duplicate process name `{name}`");
             at.error("name", message);
         }
         for needed in &process.needs {
             if needed == name {
-                at.error("needs", format!("`{name}` cannot need itself"));
+                at.error("needs", format!("`{name}` cannot list itself in `needs`"));
             } else if !names.contains(needed) {
                 let message = unknown("process", needed, names.iter().map(String::as_str));
                 at.error("needs", message);
@@ -146,7 +146,10 @@ fn processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetu
         if !at.has("ports") {
             process.ports = usize::from(is_needed);
         } else if process.ports == 0 && is_needed {
-            let message = format!("others need `{name}`: it has to listen on a port");
+            let message = format!(
+                "`{name}` must listen on a port, because other processes or \
+                                   clients connect to it"
+            );
             at.error("ports", message);
         }
         if !at.has("background") {
@@ -168,11 +171,11 @@ fn files(file: &mut TomlFile<'_>, all: &mut [GivenFile]) {
         let (at, given) = (&mut file.at(&format!("file.{i}")), &mut rest[0]);
         inside(at, "path", &given.path);
         if above.iter().any(|other| other.path == given.path) {
-            at.error("path", format!("`{}` is there already", given.path));
+            at.error("path", format!("duplicate file path `{}`", given.path));
         }
         let bytes = given.text.len().saturating_mul(given.times);
         if bytes > MAX_BYTES {
-            let message = format!("{bytes} bytes are too many: {MAX_BYTES} at most");
+            let message = format!("file too large: {bytes} bytes (the limit is {MAX_BYTES})");
             at.error("times", message);
         } else {
             given.text = given.text.repeat(given.times);

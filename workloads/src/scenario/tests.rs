@@ -144,15 +144,15 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[[cut]]\nfrom='peer0'\nto='peer1'\nfor_s=1\n",
-        "`for_s` is no key of `cut`: expected one of",
+        "unknown key `for_s` in [cut]: expected one of",
     ),
     (
         "[[cut]]\nfrom='peer0'\nto='peer1'\nat_s=3\nheal_s=3\n",
-        "`heal_s` is not later than `at_s`",
+        "`heal_s` must be greater than `at_s`",
     ),
     (
         "[[fault]]\nkind='kil'\nprocess='peer0'\n",
-        "unknown kind of fault `kil`: did you mean kill?",
+        "unknown fault kind `kil`: did you mean kill?",
     ),
     (
         "[[fault]]\nkind='kill'\nprocess='peer2'\n",
@@ -160,24 +160,24 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[[fault]]\nkind='slow'\nfrom='peer0'\nto='peer1'\n",
-        "`bytes_per_s` is missing: write bytes_per_s = 1000",
+        "missing key `bytes_per_s`: for example, bytes_per_s = 1000",
     ),
     (
         "[[process]]\nname='peer0'\ncommand=['x']\n",
-        "the name `peer0` is taken",
+        "duplicate process name `peer0`",
     ),
     (
         "[[process]]\nname='x'\ncommand=['x']\nneeds=['x']\n",
-        "`x` cannot need itself",
+        "`x` cannot list itself in `needs`",
     ),
     (
         "[[process]]\nname='x'\ncommand=['x']\nneeds=['client']\n[[process]]\nname='y'\n\
              command=['y']\nneeds=['x']\nports=-1\n",
-        "`ports`: expected a whole number from 0 to 100",
+        "`ports`: expected an integer from 0 to 100",
     ),
     (
         "[[process]]\nname='x'\ndir='../x'\ncommand=['x']\n",
-        "leads out of the directory",
+        "is outside the program directory",
     ),
     (
         "[[process]]\nname='x'\ncommand=[]\n",
@@ -191,42 +191,42 @@ const MISTAKES: &[(&str, &str)] = &[
         "[[call]]\nprocess='peer0'\nname='peer1'\nis='peer0'\n",
         "`peer0` cannot call itself",
     ),
-    ("[[check]]\nname='d'\n", "a check looks at one thing"),
+    ("[[check]]\nname='d'\n", "a check needs exactly one of"),
     (
         "[[check]]\nname='d'\nfile='x'\n",
-        "say what the file must hold",
+        "a file check needs one of",
     ),
     (
         "[[check]]\nname='d'\nfile='x'\nsame_as='y'\n",
-        "unknown file of a [[file]] `y`",
+        "unknown [[file]] path `y`",
     ),
     (
         "[[file]]\npath='../x'\ntext=''\n",
-        "leads out of the directory",
+        "is outside the program directory",
     ),
     (
         "[[file]]\npath='x'\ntext=''\n[[file]]\npath='x'\ntext=''\n",
-        "`x` is there already",
+        "duplicate file path `x`",
     ),
     (
         "[[file]]\npath='x'\ntext='1234567890'\ntimes=10000000\n",
-        "100000000 bytes are too many",
+        "file too large: 100000000 bytes",
     ),
     (
         "[[fault]]\nkind='call'\nprocess='peer0'\nname='peer1'\nis='client'\n",
-        "unknown kind of fault `call`",
+        "unknown fault kind `call`",
     ),
     (
         "[[check]]\nname='d'\nfile='x'\nmatches='['\n",
-        "`[` is no regular expression",
+        "invalid regular expression `[`",
     ),
     (
         "[[check]]\nname='d'\nprocess='peer0'\nexit=0\n",
-        "runs in the background",
+        "exit code of background process `peer0`",
     ),
     (
         "[[check]]\nname='d'\nprocess='peer0'\nget='kv'\n",
-        "`get`: expected a text such as \"/kv/k1\"",
+        "`get`: expected a string such as \"/kv/k1\"",
     ),
 ];
 
@@ -281,8 +281,8 @@ fn connections_are_lost_in_the_middle_so_many_times() {
 fn a_scenario_without_programs_or_checks_is_none() {
     let errors = Scenario::parse("[scenario]\nname='s'\n").expect_err("is empty");
     let errors = errors.to_string();
-    assert!(errors.contains("there is no [[process]]"), "{errors}");
-    assert!(errors.contains("there is no [[check]]"), "{errors}");
+    assert!(errors.contains("missing table [[process]]"), "{errors}");
+    assert!(errors.contains("add a [[check]]"), "{errors}");
 }
 
 #[test]

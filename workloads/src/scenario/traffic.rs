@@ -44,14 +44,14 @@ impl fmt::Display for Traffic {
 /// Traffic on at least one of the links from `from` to `to`.
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct RawTraffic {
-    /// The programs that open the connections.
+    /// The processes that open the connections.
     #[schemars(length(min = 1), extend("examples" = [["peer0"]]))]
     from: Vec<String>,
-    /// The programs that accept them.
+    /// The processes that accept the connections.
     #[schemars(length(min = 1), extend("examples" = [["peer1"]]))]
     to: Vec<String>,
-    /// A regular expression for "METHOD PATH", a newline and the body of a request that got a 2xx
-    /// response. If absent, any data in any protocol counts.
+    /// A regular expression that must match a request with a 2xx response. It is matched against
+    /// "METHOD PATH", a newline and the body. If omitted, any data in any protocol counts.
     request: Option<String>,
 }
 
@@ -66,7 +66,10 @@ impl RawTraffic {
             request: request_pattern(at, "traffic", self.request.as_deref()),
         };
         if !scenario.links().any(|link| traffic.includes(link)) {
-            let message = format!("no link can carry {traffic}: see `needs` of these processes");
+            let message = format!(
+                "no link can carry {traffic}: check the `needs` of these \
+                                   processes"
+            );
             at.error("traffic", message);
         }
         traffic

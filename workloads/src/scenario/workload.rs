@@ -12,12 +12,11 @@ pub(super) fn no_workload(file: &mut TomlFile<'_>) -> Option<Settings> {
     let [workload, client, check] = ["workload", "client", "check"].map(|key| root.has(key));
     let head = &mut file.at("scenario");
     if workload || client {
-        let message = format!("clients need a workload: write workload = \"{NAME}\"");
+        let message = format!("clients need a workload: add workload = \"{NAME}\"");
         head.error("workload", message);
     }
     if !check {
-        let message = "there is no [[check]] and no `workload`: whatever the programs do would be \
-                       right";
+        let message = "nothing to check: add a [[check]] or a `workload`";
         head.error("workload", message);
     }
     None
@@ -54,11 +53,12 @@ pub(super) fn workload(
     }
     let some = |does: fn(&ClientSetup) -> bool| clients.iter().any(does);
     if clients.is_empty() {
-        let message = "no process has a port, so there is nobody to ask: give one ports = 1, or \
-                       name it in the `to` of a [[client]]";
+        let message = "clients have no process to connect to: set ports = 1 on a process, or list \
+                       it in the `to` of a [[client]]";
         file.at("scenario").error("workload", message);
     } else if !some(|client| client.reads > 0.0) || !some(|client| client.reads < 1.0) {
-        let message = "clients have to write and to read: see `to` and `reads` of [[client]]";
+        let message = "the workload needs both reads and writes: check `to` and `reads` in \
+                       [[client]]";
         file.at("scenario").error("workload", message);
     }
     settings.clients = clients;
@@ -68,7 +68,8 @@ pub(super) fn workload(
 /// Takes the messages and the level from a workload file.
 pub(super) fn of_file(file: &mut TomlFile<'_>, settings: &mut Settings, workload: &Workload) {
     if !workload.is_http() {
-        let error = "its requests have no `path`: programs on stdin and stdout are run by `splitbrain test`";
+        let error = "this workload does not use HTTP (its requests have no `path`): run it with \
+                     `splitbrain test`";
         return file.at("scenario").error("workload", error);
     }
     let at = file.at("workload");
@@ -91,13 +92,13 @@ fn check_client(
 ) {
     let name = &client.name;
     if above.iter().any(|other| other.name == *name) || scenario.process(name).is_some() {
-        let message = format!("there is another client or process `{name}`");
+        let message = format!("duplicate client or process name `{name}`");
         at.error("name", message);
     }
     for to in &client.to {
         is_process(at, "to", to, scenario);
         if scenario.process(to).is_some_and(|p| !p.is_background) {
-            let message = format!("`{to}` runs in the foreground: nobody can ask it");
+            let message = format!("clients cannot connect to foreground process `{to}`");
             at.error("to", message);
         }
     }

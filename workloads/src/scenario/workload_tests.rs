@@ -92,7 +92,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[workload]\nkeys=0\n",
-        "`keys`: expected a whole number from 1 to 1000000000",
+        "`keys`: expected an integer from 1 to 1000000000",
     ),
     (
         "[workload]\nread_share=1.5\n",
@@ -100,11 +100,11 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[workload]\nreads=1\n",
-        "`reads` is no key of `workload`: did you mean `read`?",
+        "unknown key `reads` in [workload]: did you mean `read`?",
     ),
     (
         "[workload]\ntimeout_s=1\n",
-        "`timeout_s` is no key of `workload`",
+        "unknown key `timeout_s` in [workload]",
     ),
     (
         "[[workload]]\nlevel='regular'\n",
@@ -112,7 +112,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[workload.write]\ninvoke={method='put', path='/{key}/{value}'}\n",
-        "a `method` in capitals, such as \"POST\"",
+        "an uppercase `method`, such as \"POST\"",
     ),
     (
         "[workload.write]\ninvoke={method='PUT', path='kv/{key}'}\n",
@@ -120,19 +120,19 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[workload.write]\ninvoke={method='PUT', path='/{key}'}\n",
-        "just {key} and {value}",
+        "these variables: {key}, {value}",
     ),
     (
         "[workload.write]\nvalue='/v'\n",
-        "`value` is no key of `workload.write`",
+        "unknown key `value` in [workload.write]",
     ),
     (
         "[workload.read]\ninvoke={method='GET', path='/kv'}\n",
-        "just {key}",
+        "these variables: {key}",
     ),
     (
         "[workload.read]\nok={status=200}\n",
-        "where in the answer does the value stand?",
+        "the response does not capture the value",
     ),
     (
         "[[client]]\nname='c0'\nto=['peer2']\n",
@@ -144,15 +144,15 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[[client]]\nname='peer0'\nto=['peer0']\n",
-        "there is another client or process `peer0`",
+        "duplicate client or process name `peer0`",
     ),
     (
         "[[client]]\nname='c 0'\nto=['peer0']\n",
-        "`name`: expected a text such as \"c0\"",
+        "`name`: expected a string such as \"c0\"",
     ),
     (
         "[[client]]\nname='c0'\nto=['peer0']\nreads=1\n",
-        "clients have to write and to read",
+        "needs both reads and writes",
     ),
     (
         "[[client]]\nname='c0'\nto=['peer0']\n[[cut]]\nfrom='c0'\nto='peer1'\n",
@@ -178,7 +178,7 @@ fn somebody_has_to_be_asked() {
     let errors = Scenario::parse(alone)
         .expect_err("nobody listens")
         .to_string();
-    assert!(errors.contains("give one ports = 1"), "{errors}");
+    assert!(errors.contains("set ports = 1"), "{errors}");
     let asked = format!("{alone}[[client]]\nname='c'\nto=['a']\n");
     let scenario = Scenario::parse(&asked).expect("it has a port");
     assert_eq!(scenario.processes[0].ports, 1);
@@ -191,18 +191,15 @@ fn a_workload_has_to_be_named() {
     let errors = Scenario::parse(&without)
         .expect_err("no workload")
         .to_string();
+    assert!(errors.contains("add workload = \"quorum-kv\""), "{errors}");
     assert!(
-        errors.contains("write workload = \"quorum-kv\""),
-        "{errors}"
-    );
-    assert!(
-        errors.contains("there is no [[check]] and no `workload`"),
+        errors.contains("add a [[check]] or a `workload`"),
         "{errors}"
     );
     let other = text("").replace("quorum-kv", "quorumkv");
     let errors = Scenario::parse(&other).expect_err("unknown").to_string();
     assert!(
-        errors.contains("expected a text such as \"quorum-kv\""),
+        errors.contains("expected a string such as \"quorum-kv\""),
         "{errors}"
     );
 }

@@ -147,7 +147,14 @@ impl SideChannel {
             }
         });
         let (value, origin) = first?;
-        Some(self.anomaly(op, writer, origin, &format!("`{value}`"), "it", ""))
+        Some(self.anomaly(
+            op,
+            writer,
+            origin,
+            &format!("`{value}`"),
+            "it",
+            " The nodes share state outside the network.",
+        ))
     }
 
     /// A sum beyond the adds that its writer can know of. One beyond all adds is a phantom.
@@ -171,14 +178,14 @@ impl SideChannel {
                 all.partition_point(|one| one.sums[side].abs() <= total(&all[..*known]).abs());
             (nth < all.len()).then_some((node, nth))
         })?;
-        let shown = format!("{sum}, where the adds that can have reached it make {bound},");
+        let shown = format!("{sum} (the adds that could have reached it total {bound})");
         Some(self.anomaly(
             op,
             writer,
             origin,
             &shown,
-            "a further add",
-            ", or it miscounts",
+            "another add",
+            " Either the nodes share state outside the network or the count is wrong.",
         ))
     }
 
@@ -198,9 +205,11 @@ impl SideChannel {
         );
         let [given_s, shown_s] = [request.time_ns, op.completion.time_ns].map(|ns| ns as f64 / 1e9);
         let summary = format!(
-            "{to} showed {shown} at {shown_s:.3} s. {from} was given {given} at {given_s:.3} s, and \
-             no message that {from} sent since has reached {to}, directly or through others: the \
-             nodes share something beside messages{doubt}."
+            "Out-of-band communication: op {} on {to} returned {shown} at {shown_s:.3} s. Op {} \
+             sent {given} to {from} at {given_s:.3} s, but no later message from {from} had \
+             reached {to}, directly or indirectly.{doubt}",
+            op.invocation.index + 1,
+            request.op + 1,
         );
         Anomaly {
             ops: vec![request.op, op.invocation.index],
@@ -269,10 +278,7 @@ impl Monitor<Outcome> for SideChannel {
 
     fn finish(&mut self) -> Outcome {
         let found = std::mem::replace(&mut self.found, Findings::new());
-        let result = found.into_result(
-            SIDE_CHANNEL,
-            "Nodes showed only what messages can have brought them.",
-        );
+        let result = found.into_result(SIDE_CHANNEL, "No out-of-band communication detected.");
         Outcome {
             result: result.with_figure("values", self.judged),
             is_certain: self.is_violated(),

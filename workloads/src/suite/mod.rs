@@ -96,23 +96,23 @@ impl ItemKind {
     }
 }
 
-/// Runs of a workload that must all end as expected.
+/// Runs of a workload, all of which must have the expected verdict.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[schemars(extend("required" = ["workload"]))]
 pub struct RunItem {
     /// The options of each run.
     #[serde(flatten)]
     pub options: RunOptions,
-    /// How many runs (1 to 10000), or the list of their seeds.
+    /// Number of runs (1 to 10000), or a list of seeds.
     #[serde(default)]
     pub seeds: Seeds,
-    /// How every run must end: `invalid` for a program that is meant to fail.
+    /// The expected verdict of every run. Use `invalid` for a program that should fail.
     #[serde(default, deserialize_with = "Expect::deserialize")]
     #[schemars(with = "Expect")]
     pub expect: Verdict,
 }
 
-/// How a run can be expected to end.
+/// The expected verdict of a run.
 #[derive(Deserialize, JsonSchema)]
 #[serde(remote = "Verdict", rename_all = "lowercase")]
 enum Expect {
@@ -125,9 +125,9 @@ enum Expect {
 #[serde(try_from = "Value")]
 #[schemars(!try_from, untagged)]
 pub enum Seeds {
-    /// Number of runs, from the seed of the whole grading on.
+    /// Number of runs. Their seeds are derived from the seed of the `grade` command.
     Count(#[schemars(range(min = 1, max = MOST_SEEDS))] u32),
-    /// These.
+    /// An explicit list of seeds.
     List(#[schemars(with = "Vec<Value>", length(min = 1))] Vec<Seed>),
 }
 
@@ -165,13 +165,13 @@ impl TryFrom<Value> for Seeds {
     }
 }
 
-/// A scenario file with a cluster in it.
+/// An item that runs a cluster scenario.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct ClusterItem {
-    /// A built-in scenario, or the scenario's file, relative to that of the suite.
+    /// The name of a built-in scenario, or the path to a scenario file relative to the suite file.
     #[schemars(example = "scenario.toml")]
     pub scenario: String,
-    /// What is added to it, as it would stand at its end: `[workload]`, `[[client]]`, ...
+    /// Extra TOML to append to the scenario, such as `[workload]` or `[[client]]` tables.
     #[serde(default)]
     pub more: String,
 }
@@ -198,7 +198,7 @@ impl Suite {
             .map(|check| (check.name, check.doc))
             .collect();
         if checks.is_empty() {
-            checks.push(("answers", "Every request is answered as the file says"));
+            checks.push(("answers", "Every response matches the workload file"));
         }
         // Faults excuse failed requests, so availability needs a run without them.
         let rule = &workload.availability;

@@ -16,51 +16,52 @@ use crate::workload::{Bug, Requirement};
 use crate::workload_file::Find;
 use crate::workload_file::written::WrittenRequirement;
 
-/// A suite as it is written.
+/// A suite file: the items that a program is graded on.
 #[derive(Deserialize, JsonSchema)]
-#[schemars(title = "A suite of Splitbrain")]
+#[schemars(title = "Splitbrain suite")]
 pub(super) struct SuiteFile {
     suite: Head,
     #[serde(default)]
     item: Vec<WrittenItem>,
-    /// Exceptions and delays for `splitbrain check-suite`, by the name of a variant or a bug.
+    /// Exceptions and delays for `splitbrain check-suite`, keyed by variant or bug name.
     #[serde(default)]
     variant: VariantTables,
-    /// The promises that a cluster must keep, each with the item that enforces it.
+    /// The requirements that a cluster must meet, each with the item that enforces it.
     #[serde(default)]
     requirement: BTreeMap<String, WrittenRequirement>,
 }
 
 #[derive(Deserialize, JsonSchema)]
 struct Head {
-    /// The suite's name in tables and documents.
+    /// The suite's name, used in tables and reports.
     #[schemars(example = "my-suite")]
     name: String,
-    /// One line for lists.
-    #[schemars(example = "What this suite demands")]
+    /// A one-line description, shown in listings.
+    #[schemars(example = "A short description")]
     title: String,
-    /// What to know before reading the points.
+    /// Notes that help readers interpret the score.
     notes: Option<String>,
-    /// What is added to the scenario of every cluster item, before what the item adds.
+    /// Extra TOML to append to the scenario of every cluster item, before the item's own `more`.
     more: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
 struct WrittenItem {
-    /// Its name, unique in the suite: letters, digits, - and _. Its directory is called like it.
+    /// The item's ID, which must be unique in the suite. Use letters, digits, - and _. It is also
+    /// the name of the item's output directory.
     #[schemars(
         regex(pattern = r"^[A-Za-z0-9_-][A-Za-z0-9_.-]*$"),
         example = "a-short-name"
     )]
     id: String,
-    /// One line about what it demands.
+    /// A one-line description of the item.
     title: Option<String>,
-    /// What it is worth: 1 unless it is said, and 100 for a suite.
+    /// Points for the item. Defaults to 1, or to 100 for a nested suite.
     #[schemars(range(min = 0, max = MOST_POINTS))]
     points: Option<u32>,
-    /// Its own program instead of that of --bin: a path below --dir.
+    /// The program to run for this item instead of --bin, as a path relative to --dir.
     program: Option<String>,
-    /// When Gradescope shows it to students.
+    /// The item's visibility to students in Gradescope.
     #[schemars(extend("enum" = ["visible", "hidden", "after_due_date", "after_published"]))]
     visibility: Option<String>,
     #[serde(flatten)]
@@ -74,7 +75,8 @@ enum Kind {
     Run(Box<WrittenRun>),
     Cluster(ClusterItem),
     Suite {
-        /// A built-in suite, or the file of a suite or a workload, relative to this one.
+        /// The name of a built-in suite, or the path to a suite or workload file relative to this
+        /// file.
         #[schemars(example = "lww-kv")]
         suite: String,
     },
@@ -84,7 +86,7 @@ enum Kind {
 struct WrittenRun {
     #[serde(flatten)]
     run: RunItem,
-    /// Rules over messages, beside those of the workload.
+    /// Message rules to check in addition to the workload's rules.
     #[serde(default)]
     rule: BTreeMap<String, WrittenRule>,
 }
@@ -97,7 +99,7 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
         for (i, item) in written.item.into_iter().enumerate() {
             let at = &mut file.at(&format!("item.{i}"));
             if items.iter().any(|other| other.id == item.id) {
-                let message = format!("the id `{}` is taken: every item needs its own", item.id);
+                let message = format!("duplicate item id `{}`", item.id);
                 at.error("id", message);
             }
             let kind = match item.kind {
@@ -206,7 +208,8 @@ fn whole_run(
     if workload.is_some_and(|workload| workload.is_http()) {
         at.error(
             "workload",
-            "its programs speak HTTP: write kind = \"cluster\", and name it as `scenario`",
+            "this workload uses HTTP: set kind = \"cluster\" and use `scenario` instead of \
+             `workload`",
         );
     }
     let defaults = workload.map(|workload| workload.options.clone());

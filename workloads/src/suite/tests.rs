@@ -125,13 +125,13 @@ fn an_unknown_key_is_named_with_its_line() {
     assert_eq!(
         errors(item),
         [
-            "line 9, column 1: `node-cuont` is no key of a run item: did you mean \
-          `node_count`?\n  9 | node-cuont = 3\n    | ^"
+            "line 9, column 1: unknown key `node-cuont` in [[item]] of kind \"run\": did you mean \
+             `node_count`?\n  9 | node-cuont = 3\n    | ^"
         ]
     );
     let item = "[[item]]\nid='a'\nkind='cluster'\nscenario='x'\nstrict = true\n";
     assert!(
-        errors(item)[0].contains("no key of a cluster item: expected one of id, kind, more"),
+        errors(item)[0].contains("of kind \"cluster\": expected one of id, kind, more"),
         "{:?}",
         errors(item)
     );
@@ -148,14 +148,14 @@ fn every_mistake_is_reported_in_plain_words() {
     );
     let expected = [
         "unknown workload `ecko`: did you mean echo?",
-        "`node_count`: expected a whole number, not below 0",
+        "`node_count`: expected an integer of at least 0",
         "`nemesis`: unknown value `partitions`: did you mean partition?",
         "`rate`: expected a number",
-        "`concurrency`: How many clients: a number, or `2n` for two per node.",
-        "`points`: expected a whole number from 0 to 1000000",
-        "`seeds`: How many runs (1 to 10000), or the list of their seeds.",
+        "`concurrency`: invalid value. Number of clients, such as 10, or `2n` for two per node.",
+        "`points`: expected an integer from 0 to 1000000",
+        "`seeds`: invalid value. Number of runs (1 to 10000), or a list of seeds.",
         "`expect`: unknown value `maybe`: expected one of valid, invalid",
-        "unknown kind of item `runn`: did you mean run",
+        "unknown item kind `runn`: did you mean run",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");
     for (found, expected) in found.iter().zip(expected) {
@@ -172,8 +172,8 @@ fn absurd_numbers_are_named_with_their_line() {
     );
     let expected = [
         "line 9, column 14: `node_count`: must be from 1 to 1000, not 1000000000",
-        "`timeout_ms`: expected a whole number from 1 to 10000000000",
-        "`points`: expected a whole number from 0 to 1000000",
+        "`timeout_ms`: expected an integer from 1 to 10000000000",
+        "`points`: expected an integer from 0 to 1000000",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");
     for (found, expected) in found.iter().zip(expected) {
@@ -184,11 +184,11 @@ fn absurd_numbers_are_named_with_their_line() {
 #[test]
 fn what_is_missing_or_double_is_said() {
     let found = errors("[[item]]\nid = 'a'\nkind = 'transcript'\ninput = 'x'\n");
-    assert!(found[0].contains("`output` is missing"), "{found:?}");
+    assert!(found[0].contains("missing key `output`"), "{found:?}");
     let item = "[[item]]\nid = 'a'\nkind = 'cluster'\nscenario = 'x'\n";
     let found = errors(&format!("{item}{item}"));
     assert!(
-        found[0].starts_with("line 10, column 6: the id `a` is taken"),
+        found[0].starts_with("line 10, column 6: duplicate item id `a`"),
         "{found:?}"
     );
     let found = errors("[[item]]\nid='a'\nkind='run'\nworkload='lww-kv'\nwithout=['tie']\n");
@@ -200,11 +200,11 @@ fn what_is_missing_or_double_is_said() {
     );
     let found = errors("[[item]]\nid = '../a'\nkind = 'cluster'\nscenario = 'x'\n");
     assert!(
-        found[0].contains("`id`: expected a text such as \"a-short-name\""),
+        found[0].contains("`id`: expected a string such as \"a-short-name\""),
         "{found:?}"
     );
     let text = read("[[item]]\nid = 'a'\n").expect_err("no head");
-    assert!(text.to_string().contains("there is no [suite]"));
+    assert!(text.to_string().contains("missing table [suite]"));
 }
 
 #[test]
@@ -220,7 +220,7 @@ fn a_bad_regular_expression_and_bad_toml_are_quoted() {
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].starts_with("line 11, column 1:"), "{found:?}");
     assert!(
-        found[0].contains("has \".*\", which is compared"),
+        found[0].contains("contains \".*\", which is matched literally"),
         "{found:?}"
     );
     assert!(found[0].contains("for any value"), "{found:?}");

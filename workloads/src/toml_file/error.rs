@@ -41,13 +41,15 @@ impl FileError {
         let mut error = Self::at(text, span, message);
         let has = |parts: &[&str]| parts.iter().any(|part| error.quoted.contains(part));
         error.message += if has(&["“", "”", "„", "‘", "’"]) {
-            ". These are typographic quotes: write plain ones, \""
+            ". Replace the typographic quotes with plain quotes (\")"
         } else if has(&["\":"]) {
-            ". TOML writes { type = \"read\" }; JSON needs single quotes around it, '{\"type\": \"read\"}'"
+            ". Use TOML syntax, { type = \"read\" }, or put the JSON in single quotes: \
+             '{\"type\": \"read\"}'"
         } else if has(&["True", "False"]) {
-            ". TOML writes true and false"
+            ". TOML booleans are lowercase: true and false"
         } else if has(&["null", "None", "nil"]) {
-            ". TOML has no null: write the message as JSON in single quotes, '{\"value\": null}'"
+            ". TOML has no null, so write the message as JSON in single quotes: '{\"value\": \
+             null}'"
         } else {
             ""
         };

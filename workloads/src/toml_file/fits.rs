@@ -70,25 +70,23 @@ pub(super) fn expected(schema: &Value, value: &DeValue<'_>) -> String {
         return unknown("value", text, words.into_iter());
     }
     let what = match schema["type"].as_str() {
-        Some("integer") => "a whole number",
+        Some("integer") => "an integer",
         Some("number") => "a number",
         Some("boolean") => "true or false",
-        Some("array") if !kinds(&schema["items"]).is_empty() => "[[double brackets]]",
+        Some("array") if !kinds(&schema["items"]).is_empty() => "a table in [[double brackets]]",
         Some("array") => "a list in brackets",
         Some("object") => "a table in [single brackets]",
-        Some("string") if value.as_str().is_some() => "a text",
-        Some("string") => "a text in quotes",
+        Some("string") if value.as_str().is_some() => "a string",
+        Some("string") => "a quoted string",
         // Of several types: the documentation says which.
         _ => {
-            return schema["description"]
-                .as_str()
-                .unwrap_or_default()
-                .to_owned();
+            let description = schema["description"].as_str().unwrap_or_default();
+            return format!("invalid value. {description}");
         }
     };
     let more = match (bounds(schema), &schema["examples"][0]) {
         ((Some(low), Some(high)), _) => format!(" from {low} to {high}"),
-        ((Some(low), None), _) => format!(", not below {low}"),
+        ((Some(low), None), _) => format!(" of at least {low}"),
         (_, Value::Null) => String::new(),
         (_, example) => format!(" such as {example}"),
     };

@@ -115,7 +115,7 @@ impl<'a> TomlFile<'a> {
             {
                 at.error(
                     name,
-                    format!("`{name}` is no name: use letters, digits, - and _"),
+                    format!("invalid name `{name}`: use only letters, digits, - and _"),
                 );
             }
         }

@@ -110,9 +110,9 @@ impl<'a> TomlFile<'a> {
         if found.is_none() {
             let words = kinds.iter().filter_map(word);
             let message = match given {
-                Some(_) => unknown(&format!("kind of {path}"), text, words),
+                Some(_) => unknown(&format!("{path} kind"), text, words),
                 None => format!(
-                    "`kind` is missing: write {}",
+                    "missing key `kind`: expected {}",
                     words.collect::<Vec<_>>().join(" or ")
                 ),
             };
@@ -149,21 +149,21 @@ fn blank(schema: &Value) -> DeValue<'static> {
 
 fn missing(key: &str, schema: &Value) -> String {
     match &schema["examples"][0] {
-        _ if !kinds(schema).is_empty() => format!("there is no [{key}]"),
-        _ if !kinds(&schema["items"]).is_empty() => format!("there is no [[{key}]]"),
+        _ if !kinds(schema).is_empty() => format!("missing table [{key}]"),
+        _ if !kinds(&schema["items"]).is_empty() => format!("missing table [[{key}]]"),
         Value::Null => format!(
-            "`{key}` is missing: {}",
+            "missing key `{key}`: {}",
             schema["description"].as_str().unwrap_or_default()
         ),
-        example => format!("`{key}` is missing: write {key} = {example}"),
+        example => format!("missing key `{key}`: for example, {key} = {example}"),
     }
 }
 
 fn unknown_key(name: &str, path: &str, known: &Value) -> String {
     let what = match known["kind"]["const"].as_str() {
-        Some(kind) => format!("a {kind} {path}"),
-        None if path.is_empty() => "the file".to_owned(),
-        None => format!("`{path}`"),
+        Some(kind) => format!("in [[{path}]] of kind \"{kind}\""),
+        None if path.is_empty() => "at the top level".to_owned(),
+        None => format!("in [{path}]"),
     };
     let known = known.as_object().into_iter().flat_map(|known| known.keys());
     let known: Vec<&str> = known.map(String::as_str).collect();
@@ -171,5 +171,5 @@ fn unknown_key(name: &str, path: &str, known: &Value) -> String {
         Some(near) => format!("did you mean `{near}`?"),
         None => format!("expected one of {}", known.join(", ")),
     };
-    format!("`{name}` is no key of {what}: {hint}")
+    format!("unknown key `{name}` {what}: {hint}")
 }

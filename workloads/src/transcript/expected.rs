@@ -70,7 +70,7 @@ impl Expected {
             let pattern = |value| {
                 let bad = |error| BadExpected {
                     line: text.clone(),
-                    reason: format!("has a mistake: {error}"),
+                    reason: format!("is invalid: {error}"),
                 };
                 Pattern::parse_except(value, is_literal).map_err(bad)
             };
@@ -104,15 +104,15 @@ impl Expected {
         };
         let free = patterns[1].free_operand(bound);
         let mut reason =
-            free.map(|name| format!("compares with `{name}`, which no line before it takes"));
+            free.map(|name| format!("refers to `{name}`, which no earlier line captures"));
         patterns[1].visit(&mut |part| {
             if let Pattern::Is(value) = part
                 && let Some(text) = placeholder(value)
                 && !input.iter().any(|line| line.contains(text))
             {
                 reason = Some(format!(
-                    "has {text:?}, which is compared as it stands: write \"{{_}}\" for any value, or \
-                     \"{{_: /regex/}}\""
+                    "contains {text:?}, which is matched literally: use \"{{_}}\" for any value, \
+                     or \"{{_: /regex/}}\""
                 ));
             }
         });
@@ -217,7 +217,7 @@ fn bad_pattern(line: &str, error: &regex::Error) -> BadExpected {
     let reason = reason.strip_prefix("error: ").unwrap_or(reason);
     BadExpected {
         line: line.to_owned(),
-        reason: format!("stands between slashes but is no regular expression: {reason}"),
+        reason: format!("is enclosed in slashes but is not a valid regular expression: {reason}"),
     }
 }
 

@@ -83,7 +83,8 @@ impl Case {
         let (verdict, note) = match (wrong.is_empty(), missing.is_empty()) {
             _ if is_undecided => (
                 Verdict::Unknown,
-                "too many lines fit the variables of this case to try them all".to_owned(),
+                "too many lines match this transcript's variables to try every combination"
+                    .to_owned(),
             ),
             (true, true) => (Verdict::Valid, self.note(&missing, lines.len())),
             _ => (Verdict::Invalid, self.note(&missing, lines.len())),
@@ -168,10 +169,10 @@ impl Case {
         // A wrong type says more than what follows from it.
         let telling = first.differences.iter().find(|d| d.path.ends_with("type"));
         let what = match (&first.nearest, telling.or(first.differences.first())) {
-            (None, _) => format!("{which} did not come"),
+            (None, _) => format!("{which} is missing"),
             (Some(_), Some(difference)) => format!("{which}, {difference}"),
             (Some(near), None) => {
-                format!("{which} came out of order, as line {}", near.line)
+                format!("{which} appeared out of order, at line {}", near.line)
             }
         };
         match missing.len() {
@@ -191,7 +192,7 @@ fn miscounted(Counted { line, times }: &Counted, found: &[(usize, &Actual)]) -> 
                 found[0].1.text.chars().take(QUOTED).collect::<String>(),
             );
             return Some(format!(
-                "line {number} of stdout, `{text}`, must not come: it fits {}",
+                "line {number} of stdout, `{text}`, matches the forbidden pattern {}",
                 line.text
             ));
         }
@@ -201,7 +202,7 @@ fn miscounted(Counted { line, times }: &Counted, found: &[(usize, &Actual)]) -> 
         (least, most) => format!("{least} to {most} lines"),
     };
     Some(format!(
-        "expected {wanted} such as {}, got {}",
+        "expected {wanted} matching {}, got {}",
         line.text,
         found.len()
     ))
@@ -269,7 +270,7 @@ mod tests {
         let little = case(OUTPUT).judge(&good()[..1]);
         assert_eq!(
             little.note,
-            "expected line 2 of 3 did not come (1 more missing)"
+            "expected line 2 of 3 is missing (1 more missing)"
         );
         assert_eq!(little.missing[0].nearest, None);
     }
@@ -280,7 +281,7 @@ mod tests {
         let result = weak.judge(&good());
         assert_eq!(result.verdict, Verdict::Valid);
         assert!(result.weak);
-        assert_eq!(result.note, "weakly checked: expects nothing but init_ok");
+        assert_eq!(result.note, "weakly checked: expects only init_ok");
     }
 
     #[test]
@@ -314,7 +315,11 @@ mod tests {
         );
         let swapped = [exact[1], exact[0], exact[2]];
         let result = strict.judge(&swapped);
-        assert!(result.note.contains("came out of order"), "{}", result.note);
+        assert!(
+            result.note.contains("appeared out of order"),
+            "{}",
+            result.note
+        );
         assert_eq!(result.matched, 2);
     }
 

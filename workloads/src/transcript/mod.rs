@@ -100,7 +100,7 @@ impl Case {
         let notation = Notation::of(&self.input, &output);
         let read = Expected::parse(line, &|part| notation.is_literal(part))?;
         if read.text.starts_with('{') && read.json().is_none() {
-            let reason = "is no JSON, so no message would ever fit it".to_owned();
+            let reason = "is not valid JSON, so it can never match a message".to_owned();
             return Err(BadExpected {
                 line: read.text,
                 reason,

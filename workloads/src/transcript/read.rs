@@ -19,40 +19,42 @@ const MAX_NODES: usize = 25;
 
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct WrittenCase {
-    /// The lines for the program's stdin.
+    /// The lines to send to the program's stdin.
     input: String,
-    /// The lines that must be on its stdout: JSON with variables, text, or a /regular expression/.
+    /// The lines expected on stdout: JSON with variables, plain text, or a /regular expression/.
     output: String,
-    /// Lines that must not be there.
+    /// Lines that must not appear on stdout.
     #[serde(default)]
     never: String,
-    /// Lines that must be there a number of times.
+    /// Lines that must appear a given number of times.
     #[serde(default)]
     count: Vec<WrittenCount>,
-    /// Whether `msg_id` in replies and the order of lines count as well.
+    /// Whether to also check the order of lines and the `msg_id` of responses.
     #[serde(default)]
     strict: bool,
-    /// Whether lines that answer no request may come in any order; true with several nodes.
+    /// Whether lines other than responses may appear in any order. Defaults to true with multiple
+    /// nodes.
     any_order: Option<bool>,
-    /// A process is started for each of these names, and gets the lines whose `dest` it is.
+    /// The nodes to start. Each runs as a separate process and receives the lines addressed to it.
     #[serde(default)]
     nodes: Vec<String>,
-    /// By node: another program than the one that is graded, beside this file.
+    /// Programs to run instead of the submission, by node name. Paths are relative to this file.
     #[serde(default)]
     peers: BTreeMap<String, PathBuf>,
-    /// The pause after each line of input and its answer, in milliseconds; 200 with several nodes.
+    /// The pause after each input line and its response, in milliseconds. Defaults to 200 with
+    /// multiple nodes.
     #[schemars(range(min = 0, max = 10_000))]
     pause_ms: Option<u64>,
-    /// How long the program has, in milliseconds, beside the pauses.
+    /// The timeout in milliseconds, excluding pauses.
     #[schemars(range(min = 1, max = LONGEST_MS), extend("default" = DEFAULT_TIMEOUT_MS))]
     timeout_ms: Option<u64>,
 }
 
 #[derive(Deserialize, JsonSchema)]
 struct WrittenCount {
-    /// The line, as in `output`.
+    /// The line to count, in the same format as `output`.
     line: Value,
-    /// How often: a number, "2..4", or "2.." for at least two.
+    /// The expected count: a number, a range such as "2..4", or "2.." for at least two.
     times: Value,
 }
 
@@ -117,7 +119,10 @@ fn check_nodes(at: &mut At<'_, '_>, case: &Case) {
         if !is_name || number == MAX_NODES || names().take(number).any(|other| other == name) {
             at.error(
                 "nodes",
-                format!("expected at most {MAX_NODES} different names of letters, digits, - and _"),
+                format!(
+                    "expected at most {MAX_NODES} unique names consisting of letters, digits, - \
+                     and _"
+                ),
             );
         } else if !case
             .input
@@ -126,7 +131,7 @@ fn check_nodes(at: &mut At<'_, '_>, case: &Case) {
         {
             at.error(
                 "nodes",
-                format!("no line of `input` is for {name}: send it an `init`"),
+                format!("no line of `input` is addressed to {name}: send it an `init`"),
             );
         }
     }
@@ -138,7 +143,7 @@ fn check_nodes(at: &mut At<'_, '_>, case: &Case) {
         at.error_in(
             "input",
             line,
-            "this line has no `dest` that is one of `nodes`",
+            "this line needs a `dest` that is listed in `nodes`",
         );
     }
 }

@@ -56,8 +56,8 @@ pub(super) fn answer(case: &Case, lines: &[Actual]) -> Option<String> {
     let (_, number) = answered(message)?;
     let text: String = body_of(message).to_string().chars().take(QUOTED).collect();
     Some(format!(
-        "request {number} was answered again by line {} of stdout, `{text}`: each request has one \
-         answer",
+        "duplicate response to request {number} at line {} of stdout, `{text}`: expected exactly \
+         one response per request",
         line + 1
     ))
 }
@@ -105,8 +105,8 @@ mod tests {
         assert_eq!(
             told.as_deref(),
             Some(
-                "request 3 was answered again by line 7 of stdout, \
-                 `{\"in_reply_to\":3.0}`: each request has one answer"
+                "duplicate response to request 3 at line 7 of stdout, `{\"in_reply_to\":3.0}`: \
+                 expected exactly one response per request"
             )
         );
         assert!(second("{\"in_reply_to\":3}\n{\"in_reply_to\":3}").is_some());

@@ -22,7 +22,7 @@ pub fn side_by_side(result: &TranscriptResult, width: usize) -> Vec<String> {
 fn one(mismatch: &Mismatch, width: usize) -> Vec<String> {
     let head = format!("expected line {}", mismatch.line);
     let Some(near) = &mismatch.nearest else {
-        let mut lines = vec![format!("{head} (no other line came that could be it):")];
+        let mut lines = vec![format!("{head} (no similar line in the output):")];
         lines.extend(indented(&mismatch.expected, width));
         return lines;
     };
@@ -30,9 +30,9 @@ fn one(mismatch: &Mismatch, width: usize) -> Vec<String> {
     let rows = field_rows(&mismatch.fields);
     let mut lines = columns(&["".to_owned(), head, came], &rows, width);
     if mismatch.differences.is_empty() {
-        lines.push("  the line is right, but came out of order".to_owned());
+        lines.push("  the line matches, but is out of order".to_owned());
     }
-    lines.push("  the whole line:".to_owned());
+    lines.push("  full line:".to_owned());
     lines.extend(indented(&near.text, width));
     lines
 }
@@ -97,10 +97,22 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
     if text.chars().nth(MOST).is_some() {
         clean.extend("...".chars());
     }
-    clean
-        .chunks(width.max(1))
-        .map(|piece| piece.iter().collect())
-        .collect()
+    let (mut rest, mut lines) = (&clean[..], Vec::new());
+    while !rest.is_empty() {
+        let (line, tail) = rest.split_at(line_end(rest, width.max(1)));
+        lines.push(line.iter().collect());
+        rest = tail;
+    }
+    lines
+}
+
+/// Returns the length of the next line. Only a word wider than the line is split.
+fn line_end(text: &[char], width: usize) -> usize {
+    if text.len() <= width {
+        return text.len();
+    }
+    let separator = text[..width].iter().rposition(|c| " ,:".contains(*c));
+    separator.map_or(width, |at| at + 1)
 }
 
 #[cfg(test)]
@@ -124,7 +136,7 @@ mod tests {
 ! body.value        5                              3
   dest              "c1"                           "c1"
   src               "n1"                           "n1"
-  the whole line:
+  full line:
     {"src":"n1","dest":"c1","body":{"type":"read_ok","in_reply_to":3,"value":3}}"#
         );
     }
@@ -146,13 +158,19 @@ mod tests {
     }
 
     #[test]
+    fn json_wraps_between_words() {
+        let lines = wrapped(r#"{"type":"read_ok","value":12345}"#, 15);
+        assert_eq!(lines, [r#"{"type":"#, r#""read_ok","#, r#""value":12345}"#]);
+    }
+
+    #[test]
     fn a_line_that_never_came_is_quoted() {
         let case = Case::parse("", "ready").expect("a case");
         let lines = side_by_side(&case.judge::<&str>(&[]), 80);
         assert_eq!(
             lines,
             [
-                "expected line 1 (no other line came that could be it):",
+                "expected line 1 (no similar line in the output):",
                 "    ready"
             ]
         );

@@ -74,42 +74,47 @@ fn lines_are_counted_and_forbidden() {
     assert_eq!(note(&[1, 5, 1]), "");
     assert_eq!(
         note(&[1]),
-        r#"expected 2 to 3 lines such as {"n":1}, got 1"#
+        r#"expected 2 to 3 lines matching {"n":1}, got 1"#
     );
     assert_eq!(
         note(&[1; 4]),
-        r#"expected 2 to 3 lines such as {"n":1}, got 4"#
+        r#"expected 2 to 3 lines matching {"n":1}, got 4"#
     );
     assert_eq!(
         note(&[1, 1, 6]),
-        r#"line 3 of stdout, `{"n":6}`, must not come: it fits {"n":"{x: > 5}"}"#
+        r#"line 3 of stdout, `{"n":6}`, matches the forbidden pattern {"n":"{x: > 5}"}"#
     );
 }
 
 #[test]
 fn a_weak_case_says_what_it_cannot_catch() {
     let case = case(r#"{"type":"add","msg_id":2}"#, r#"{"type":"init_ok"}"#, "").expect("a case");
-    let expected = "weakly checked: expects nothing but init_ok, so it cannot catch a wrong or missing answer to add";
+    let expected = "weakly checked: expects only init_ok, so it cannot catch a wrong or missing \
+                    response to add";
     assert_eq!(case.weakness().as_deref(), Some(expected));
 }
 
 #[test]
 fn mistakes_are_told() {
     for (output, more, expected) in [
-        (r#"{"a":"{_: about 3}"}"#, "", "`about 3` is no condition"),
+        (r#"{"a":"{_: about 3}"}"#, "", "invalid condition `about 3`"),
         (
             r#"{"a":"{_: > x}"}"#,
             "",
-            "compares with `x`, which no line before it takes",
+            "refers to `x`, which no earlier line captures",
         ),
-        (r#"{"a":".*"}"#, "", "write \"{_}\""),
-        ("", "never = '{\"a\": 1'", "is no JSON"),
+        (r#"{"a":".*"}"#, "", "use \"{_}\""),
+        ("", "never = '{\"a\": 1'", "is not valid JSON"),
         (
             "",
             "count = [{ line = 'a', times = 'often' }]",
             "`times`: expected",
         ),
-        ("", "nodes = ['n1', 'n2']", "no line of `input` is for n2"),
+        (
+            "",
+            "nodes = ['n1', 'n2']",
+            "no line of `input` is addressed to n2",
+        ),
         (
             "",
             "nodes = ['n1']\npeers = { n2 = 'x' }",

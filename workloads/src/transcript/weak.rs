@@ -12,8 +12,8 @@ impl Case {
     pub fn weakness(&self) -> Option<String> {
         let expects = match &self.expected[..] {
             _ if !self.counted.is_empty() => return None,
-            [] => "no output at all",
-            all if all.iter().all(Expected::is_init_ok) => "nothing but init_ok",
+            [] => "no output",
+            all if all.iter().all(Expected::is_init_ok) => "only init_ok",
             _ => return None,
         };
         let missed = self.blind_spots().map(|missed| format!(", so it {missed}"));
@@ -65,13 +65,13 @@ impl Case {
             }
         }
         let parts = [
-            ("a wrong or missing answer to", unanswered),
-            ("wrong values in the answer to", unread),
+            ("a wrong or missing response to", unanswered),
+            ("wrong values in the response to", unread),
         ];
         let parts = parts.iter().filter(|(_, kinds)| !kinds.is_empty());
         let parts: Vec<String> = parts
             .map(|(what, kinds)| format!("{what} {}", kinds.join(" or ")))
             .collect();
-        (!parts.is_empty()).then(|| format!("cannot catch {}", parts.join(", nor ")))
+        (!parts.is_empty()).then(|| format!("cannot catch {}", parts.join(", or ")))
     }
 }

@@ -70,7 +70,7 @@ impl ConvergenceCheck {
 
 impl Key {
     fn judge(&self, op: &Operation, list: &[Sibling]) -> Option<Anomaly> {
-        let said = format!("In the end {} has", describe(op, list));
+        let said = format!("in the final reads, {}", describe(op, list));
         for (writer, clock) in &self.acknowledged {
             let covers = |s: &&Sibling| {
                 s.clock
@@ -79,10 +79,10 @@ impl Key {
             };
             if !list.iter().any(|s| covers(&s)) {
                 let what = format!(
-                    "{said}, but line {} with clock {:?} was acknowledged and nothing there \
-                     dominates it.",
-                    writer + 1,
-                    clock.0
+                    "Lost sibling: {said}. The acknowledged write with clock {:?} (op {}) is \
+                     missing, and no sibling dominates it.",
+                    clock.0,
+                    writer + 1
                 );
                 return Some(with(
                     Anomaly::new("lost-sibling", what).with_op(op),
@@ -91,7 +91,7 @@ impl Key {
             }
             if let Some(old) = list.iter().find(|s| clock.dominates(&s.clock)) {
                 let what = format!(
-                    "{said}; clock {:?} of line {} dominates {old}.",
+                    "Dominated sibling: {said}, but clock {:?} (op {}) dominates {old}.",
                     clock.0,
                     writer + 1
                 );
@@ -154,14 +154,18 @@ impl Monitor for ConvergenceCheck {
         let result = if self.findings.is_empty() && !self.undecided.is_empty() {
             let nodes: Vec<&str> = self.undecided.iter().map(String::as_str).collect();
             let what = format!(
-                "{} did not answer all final gets, so it cannot be told whether the nodes agree.",
+                "Could not check convergence: {} did not respond to all final reads.",
                 nodes.join(", ")
             );
             CheckResult::unknown(self.name(), what)
         } else {
             let otherwise = match keys {
-                0 => "Nodes do not replicate, so no key was written at several of them.".to_owned(),
-                _ => format!("In the end all nodes had the same values of all {keys} shared keys."),
+                0 => "The nodes do not replicate, so no key was written on more than one node."
+                    .to_owned(),
+                _ => format!(
+                    "All nodes converged on the same siblings for every shared key ({keys} in \
+                     total)."
+                ),
             };
             let findings = std::mem::take(&mut self.findings);
             findings.into_result(self.name(), &otherwise)
@@ -177,17 +181,17 @@ fn clocks(list: &[Sibling]) -> BTreeSet<&Clock> {
 fn describe(op: &Operation, list: &[Sibling]) -> String {
     let all: Vec<String> = list.iter().map(Sibling::to_string).collect();
     let all = match all.is_empty() {
-        true => "nothing".to_owned(),
+        true => "no values".to_owned(),
         false => all.join(", "),
     };
     let node = &op.invocation.node;
-    format!("{node} {all} for {:?}", key_of(&op.invocation))
+    format!("{node} has {all} for key {:?}", key_of(&op.invocation))
 }
 
 fn diverged(a: &(&Operation, Vec<Sibling>), b: &(&Operation, Vec<Sibling>)) -> Anomaly {
     let what = format!(
-        "In the end nodes disagree: {}, but {}. Nodes that replicate must repeat what may have \
-         been lost, and store what they hear by the same rule as puts.",
+        "Replicas diverged: in the final reads, {}, but {}. Resend values that may have been \
+         lost, and use the same merge rule for replication and for puts.",
         describe(a.0, &a.1),
         describe(b.0, &b.1),
     );

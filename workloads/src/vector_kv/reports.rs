@@ -16,22 +16,22 @@ pub(super) fn reason(stored: &[(u64, Clock)], clock: &Clock) -> String {
     match (newer, beside, stored.first()) {
         (Some((op, old)), _, _) => {
             format!(
-                "Clock {:?} of line {} was there and dominates it.",
+                "The stored clock {:?} (op {}) dominates the new one.",
                 old.0,
                 op + 1
             )
         }
         (None, Some((op, old)), _) => format!(
-            "Clock {:?} of line {} was there, and neither dominates the other.",
+            "The stored clock {:?} (op {}) is concurrent with the new one.",
             old.0,
             op + 1
         ),
         (None, None, Some((op, old))) => format!(
-            "It dominates all that was certainly there, such as clock {:?} of line {}.",
+            "The new clock dominates every clock known to be stored, such as {:?} (op {}).",
             old.0,
             op + 1
         ),
-        (None, None, None) => "Nothing was certainly there.".to_owned(),
+        (None, None, None) => "No value was known to be stored for this key.".to_owned(),
     }
 }
 
@@ -45,15 +45,17 @@ pub(super) fn wrong_status(
     let only_the_count = matches!(answer, Outcome::Conflict(_))
         && possible.iter().all(|o| matches!(o, Outcome::Conflict(_)));
     let advice = if only_the_count {
-        "siblings is the number of values that the key has now, the new one among them."
+        "`siblings` is the number of values that the key now has, including the new one."
     } else {
-        "Compare entry by entry: a clock dominates when no entry is less and one is greater."
+        "Compare clocks entry by entry: a clock dominates another if no entry is smaller and at \
+         least one is greater."
     };
     let what = format!(
-        "{} answered {} to the put of {sibling} to {:?}; expected {}. {reason} {advice}",
+        "Wrong status on key {:?}: {} returned {} for the put of {sibling}, expected {}. {reason} \
+         {advice}",
+        key_of(&op.invocation),
         op.invocation.node,
         words(answer),
-        key_of(&op.invocation),
         listed(possible),
     );
     Anomaly::new("wrong-status", what).with_op(op)
@@ -62,7 +64,7 @@ pub(super) fn wrong_status(
 fn returned(op: &Operation) -> String {
     let node = &op.invocation.node;
     format!(
-        "{node} answered kv_get of {:?} with",
+        "kv_get of key {:?} on {node} returned",
         key_of(&op.invocation)
     )
 }
@@ -70,15 +72,15 @@ fn returned(op: &Operation) -> String {
 fn list_of(list: &[Sibling]) -> String {
     let all: Vec<String> = list.iter().map(Sibling::to_string).collect();
     match all.is_empty() {
-        true => "nothing".to_owned(),
+        true => "no values".to_owned(),
         false => all.join(", "),
     }
 }
 
 pub(super) fn unresolved(op: &Operation, list: &[Sibling], resolve: u64) -> Anomaly {
     let what = format!(
-        "{} {}, although line {} had resolved the key with a clock that dominates all others. \
-         kv_resolve replaces what its clock dominates.",
+        "Unresolved conflict: {} {}, although op {} had resolved the key with a clock that \
+         dominates all others. kv_resolve must replace every value that its clock dominates.",
         returned(op),
         list_of(list),
         resolve + 1,
@@ -88,16 +90,16 @@ pub(super) fn unresolved(op: &Operation, list: &[Sibling], resolve: u64) -> Anom
 
 pub(super) fn phantom(op: &Operation, sibling: &Sibling, wrote: Option<(u64, &Clock)>) -> Anomaly {
     let why = wrote.map_or_else(
-        || "but nobody put that value to that key".to_owned(),
+        || "but that value was never written to that key".to_owned(),
         |(by, clock)| {
             format!(
-                "but line {} put that value with clock {:?}",
+                "but op {} wrote that value with clock {:?}",
                 by + 1,
                 clock.0
             )
         },
     );
-    let what = format!("{} {sibling}, {why}.", returned(op));
+    let what = format!("Unexpected sibling: {} {sibling}, {why}.", returned(op));
     with(
         Anomaly::new("phantom-sibling", what).with_op(op),
         wrote.map(|(by, _)| by),
@@ -106,7 +108,7 @@ pub(super) fn phantom(op: &Operation, sibling: &Sibling, wrote: Option<(u64, &Cl
 
 pub(super) fn duplicate(op: &Operation, sibling: &Sibling) -> Anomaly {
     let what = format!(
-        "{} {sibling} more than once. Each value is one sibling.",
+        "Duplicate sibling: {} {sibling} more than once.",
         returned(op)
     );
     Anomaly::new("duplicate-sibling", what).with_op(op)
@@ -119,20 +121,20 @@ pub(super) fn dominated(
     clock: &Clock,
 ) -> Anomaly {
     let what = format!(
-        "{} {sibling}, but clock {:?}{} dominates it. When a value is stored, remove those whose \
-         clocks it dominates.",
+        "Dominated sibling: {} {sibling}, but clock {:?}{} dominates it. When you store a value, \
+         remove the siblings that its clock dominates.",
         returned(op),
         clock.0,
-        by.map_or(String::new(), |by| format!(" of line {}", by + 1)),
+        by.map_or(String::new(), |by| format!(" (op {})", by + 1)),
     );
     with(Anomaly::new("dominated-sibling", what).with_op(op), by)
 }
 
 pub(super) fn lost(op: &Operation, list: &[Sibling], writer: u64, clock: &Clock) -> Anomaly {
     let what = format!(
-        "{} {}, but the value of line {} with clock {:?} was there, and nothing returned \
-         dominates it. Concurrent values stay side by side until a greater clock replaces \
-         them.",
+        "Lost sibling: {} {}. The value that op {} wrote with clock {:?} is missing, and no \
+         returned clock dominates it. Keep concurrent values as siblings until a dominating clock \
+         replaces them.",
         returned(op),
         list_of(list),
         writer + 1,
@@ -158,7 +160,8 @@ pub(super) fn no_order(
         "dominated-sibling"
     };
     let what = format!(
-        "{} {}, but no order of the concurrent operations leads to that; expected {}.",
+        "Wrong siblings: {} {}, expected {}. No order of the concurrent operations gives that \
+         result.",
         returned(op),
         list_of(list),
         listed(possible),

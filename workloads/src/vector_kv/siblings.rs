@@ -11,6 +11,7 @@ use super::keys::is_shared;
 use super::reports;
 use super::wire::{Sibling, outcome, returned};
 use crate::monitor::Monitor;
+use crate::words::counted;
 
 /// See the module. A key that only the clients of one node use is one register, whose answers are
 /// judged together. For a key that is used at several nodes an answer may depend on what has
@@ -320,20 +321,21 @@ impl Monitor for SiblingsCheck {
         let puts = self.figures.total();
         let result = if findings.is_empty() && undecided > 0 {
             let what = format!(
-                "So many operations on the same key were open at once that not all of their orders \
-                 could be tried ({undecided} keys)."
+                "Could not check {}: too many concurrent operations to try every order.",
+                counted(undecided, "key")
             );
             CheckResult::unknown(self.name(), what)
         } else {
             let otherwise = format!(
-                "All {puts} statuses and {} lists of siblings were right for some order of the \
-                 concurrent operations.",
-                self.gets
+                "Every status and sibling list was consistent with some order of the concurrent \
+                 operations ({}, {}).",
+                counted(puts, "put"),
+                counted(self.gets, "get")
             );
             findings.into_result(self.name(), &otherwise)
         };
         result
-            .if_tested(puts, "no kv_put was answered")
+            .if_tested(puts, "no kv_put succeeded")
             .with_figure("puts_first", self.figures.first)
             .with_figure("puts_dominating", self.figures.dominating)
             .with_figure("puts_dominated", self.figures.dominated)

@@ -82,7 +82,11 @@ pub(super) fn words(outcome: &Outcome) -> String {
         Outcome::Conflict(n) => format!("conflict with {n} siblings"),
         Outcome::Rejected => "a rejection".to_owned(),
         Outcome::Resolved => "resolved".to_owned(),
-        Outcome::Siblings(ops) => format!("the siblings of operations {ops:?}"),
+        Outcome::Siblings(ops) if ops.is_empty() => "no values".to_owned(),
+        Outcome::Siblings(ops) => {
+            let ops: Vec<String> = ops.iter().map(|op| format!("op {}", op + 1)).collect();
+            format!("the siblings written by {}", checker::listed(&ops))
+        }
     }
 }
 

@@ -15,16 +15,16 @@ const THRESHOLD: f64 = 0.9;
 /// The same for a workload that promises availability under faults, and so has no leader changes.
 const THRESHOLD_UNDER_FAULTS: f64 = 0.99;
 
-/// The requests that nodes must complete.
+/// The availability requirement: which requests nodes must complete.
 #[derive(Default, Deserialize, JsonSchema)]
 pub(super) struct RawAvailability {
-    /// The share of the requests of each kind that a node must complete: 0.9 by default, or 0.99
-    /// with `under_faults`. 0 turns the check off.
+    /// Fraction of the requests of each type that a node must complete. Defaults to 0.9, or to 0.99
+    /// with `under_faults`. 0 disables the check.
     #[schemars(range(min = 0, max = 1))]
     threshold: Option<f64>,
     /// Whether running nodes must also complete requests during faults, such as partitions.
     under_faults: Option<bool>,
-    /// By operation: the error codes that are legitimate refusals. Replaces the defaults.
+    /// The error codes with which a node may reject each operation. Replaces the defaults.
     refusals: Option<BTreeMap<String, Vec<i64>>>,
 }
 

@@ -28,13 +28,14 @@ pub(super) fn of_operations(
 ) -> Vec<CheckDef> {
     let (head, mut checks) = (&written.workload, Vec::new());
     if head.level.is_some() && operations.models().is_empty() && !file.has_errors() {
-        let error = "what has this level? Name a model, such as model = \"kv\"";
+        let error = "`level` requires a model, such as model = \"kv\"";
         file.at("workload").error("level", error);
     }
     let counts =
         |model: &ModelKind| matches!(model, ModelKind::Semaphore | ModelKind::CountingSemaphore);
     if head.permits.is_some() && !operations.models().iter().any(counts) && !file.has_errors() {
-        let error = "only a semaphore has permits; another capacity is a rule with `at_most`";
+        let error = "`permits` applies only to semaphores: for other limits, use a rule with \
+                     `at_most`";
         file.at("workload").error("permits", error);
     }
     for model in operations.models() {
@@ -93,7 +94,7 @@ pub(super) fn add_named(
             }
             _ => at.error(
                 "",
-                "a check names a `model` or a `monitor`; one over messages is a [rule.NAME]",
+                "a check needs either `model` or `monitor`: to check messages, use [rule.NAME]",
             ),
         }
     }
@@ -111,12 +112,12 @@ fn level(at: &mut At<'_, '_>, word: Option<&str>, model: ModelKind) -> Level {
         (_, Some(level)) => return *level,
         (Some(word), _) => at.error(
             "level",
-            unknown(&format!("level of a {model}"), word, words),
+            unknown(&format!("{model} consistency level"), word, words),
         ),
         (None, _) => {
             let error = format!(
-                "what does the {model} promise? Write level = \"...\", the weakest that a right \
-                 program keeps: {}",
+                "missing key `level`: set it to the weakest consistency level that a correct \
+                 {model} must provide ({})",
                 words.collect::<Vec<_>>().join(", ")
             );
             at.error("model", error);
@@ -147,7 +148,7 @@ pub(super) fn add_rules(
         if COMMON.contains(&name) || checks.iter().any(|check| check.name == name) {
             at.error(
                 "",
-                format!("there is a check `{name}` already: call this rule otherwise"),
+                format!("a check named `{name}` already exists: rename this rule"),
             );
         }
         checks.extend(rule.read(at, name).map(|rule| check(name, rule)));

@@ -108,8 +108,9 @@ fn extended(file: &mut TomlFile<'_>, base: &str, find: Find<'_>) -> Option<&'sta
         for key in keys {
             if file.at(table).has(key) {
                 let error = format!(
-                    "`{key}` comes from {base}: add only rules and options, or change a copy of \
-                     its file, which `splitbrain explain {base} --file` prints"
+                    "cannot override `{key}` of {base}: `extends` can only add rules and options. \
+                     To change it, edit a copy of the output of `splitbrain explain {base} \
+                     --file`"
                 );
                 file.at(table).error(key, error);
             }
@@ -142,7 +143,8 @@ fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload 
     if transactions.is_some()
         && (written.op.keys().any(|name| name != "txn") || is_changed.contains(&true))
     {
-        let error = "transactions have Maelstrom's messages and no others: leave out [op.NAME]";
+        let error = "transaction models support only Maelstrom's `txn` messages: remove the \
+                     [op.NAME] tables";
         file.at("workload").error("model", error);
     }
     Workload {
@@ -181,8 +183,8 @@ fn check_http(file: &mut TomlFile<'_>, workload: &Workload) {
         registers.any(|op| op.f == f && op.exchange.is_http() && op.has_key())
     };
     if !(has("write") && has("read") && ops.len() == 2) || file.at("").has("rule") {
-        let error = "a store over HTTP has model = \"register\", an [op.write] and an [op.read] with \
-                     a `path` and a {key}, and no rules";
+        let error = "an HTTP workload must use model = \"register\" and cannot have rules. It \
+            needs an [op.write] and an [op.read], each with a `path` and a {key}";
         file.at(&format!("op.{}", ops[0].name))
             .error("invoke", error);
     }

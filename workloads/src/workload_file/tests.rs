@@ -62,40 +62,40 @@ fn mistakes_are_told_with_what_to_write() {
     let cases = [
         (format!("{KV}[op.read]\ninvok = {{ type = 'get' }}\n"), "did you mean `invoke`?"),
         (KV.replace("'kv'", "'key-value'"), "unknown model `key-value`"),
-        (COUNTER.replace("level = 'eventual'\n", ""), "what does the counter promise? Write level"),
-        (KV.replace("'kv'", "'fifo-queue'").replace("linearizable", "eventual"), "unknown level of a fifo-queue"),
-        (KV.replace("'kv'", "'lww-register'"), "unknown level of a lww-register"),
-        (format!("{KV}[op.get]\n[op.write]\n"), "or write model = \"none\""),
-        (format!("{COUNTER}[op.add]\n"), "nothing is ever read"),
-        (format!("{KV}[op.read]\nok = {{ type = 'read_ok' }}\n"), "where in the answer does the value stand?"),
+        (COUNTER.replace("level = 'eventual'\n", ""), "weakest consistency level that a correct counter"),
+        (KV.replace("'kv'", "'fifo-queue'").replace("linearizable", "eventual"), "unknown fifo-queue consistency level"),
+        (KV.replace("'kv'", "'lww-register'"), "unknown lww-register consistency level"),
+        (format!("{KV}[op.get]\n[op.write]\n"), "or set model = \"none\""),
+        (format!("{COUNTER}[op.add]\n"), "has no read operation"),
+        (format!("{KV}[op.read]\nok = {{ type = 'read_ok' }}\n"), "the response does not capture the value"),
         (
             format!("{KV}[op.read]\n[op.write]\ninvoke = {{ type = 'put', key = 'key', value = '{{value}}' }}\n"),
-            "`key` is always the text \"key\" here",
+            "`key` is the literal string \"key\"",
         ),
         (
             format!("{KV}[op.read]\ninvoke = {{ type = 'read', key = '{{key}}', session = '{{session}}' }}\n"),
-            "nothing says what {session} is",
+            "{session} is undefined",
         ),
         (
             format!("{COUNTER}[op.read]\n[op.increment]\nf = 'add'\ninvoke = {{ type = 'increment' }}\n"),
-            "or draw.value = 1 if it is always the same",
+            "or set draw.value = 1 if it is constant",
         ),
-        (format!("{KV}[op.read]\ninvoke = '{{\"type\":\"read\",\"msg_id\":1}}'\n"), "`msg_id` is given by Splitbrain"),
+        (format!("{KV}[op.read]\ninvoke = '{{\"type\":\"read\",\"msg_id\":1}}'\n"), "Splitbrain sets `msg_id`"),
         (
             "[workload]\nmodel = 'mutex'\nlevel = 'linearizable'\n[op.acquire]\nok = {}\nfail = { type = 'acquire_ok' }\n[op.release]\n".to_owned(),
-            "say in both what is different",
+            "add a field that distinguishes them",
         ),
-        (format!("{KV}[op.read]\n[op.write]\ndraw.value = 'hello'\n"), "as in [\"hello\"]"),
+        (format!("{KV}[op.read]\n[op.write]\ndraw.value = 'hello'\n"), "such as [\"hello\"]"),
         (format!("{KV}[op.read]\n[op.cas]\nafter = 'reed'\n"), "unknown operation `reed`: did you mean read?"),
-        (format!("{COUNTER}[op.read]\nshare = 0.9\n[op.add]\nshare = 0.9\n"), "make 1.8, which is more than 1"),
-        ("[op.echo]\n[rule.leader]\nwhen = { type = 'lead', term = '{term}' }\nper = '{term}'\n".to_owned(), "this one has none of them"),
+        (format!("{COUNTER}[op.read]\nshare = 0.9\n[op.add]\nshare = 0.9\n"), "add up to 1.8, which is more than 1"),
+        ("[op.echo]\n[rule.leader]\nwhen = { type = 'lead', term = '{term}' }\nper = '{term}'\n".to_owned(), "(found none)"),
         (
             "[op.echo]\n[rule.leader]\nwhen = { type = 'lead', term = '{term}' }\none = '{leader}'\nper = '{term}'\n".to_owned(),
-            "`when` takes no leader from its messages",
+            "`when` does not capture {leader}",
         ),
-        ("[op.echo]\n[rule.leader]\nwhen = { type = 'lead' }\none = 'src'\n".to_owned(), "write \"{src}\" for what"),
+        ("[op.echo]\n[rule.leader]\nwhen = { type = 'lead' }\none = 'src'\n".to_owned(), "use \"{src}\" to refer to"),
         ("[op.echo]\n[rule.x]\nwhen = { type = 'a' }\nneeds = { type = 'b' }\nby = 'most'\n".to_owned(), "expected \"majority\", \"all\""),
-        (String::new(), "nothing is asked: name a model"),
+        (String::new(), "has no operations: set `model`"),
     ];
     assert_told(&cases);
 }
@@ -106,11 +106,11 @@ fn what_would_go_wrong_in_silence_is_told() {
     assert_told(&[
         (
             "[op.get]\ninvoke = { method = 'GET', path = '/x' }".to_owned(),
-            "a store over HTTP has",
+            "an HTTP workload must use",
         ),
         (
             "[op.a]\ninvoke = { \"type\": \"a\" }".to_owned(),
-            "JSON needs single quotes",
+            "put the JSON in single quotes",
         ),
         (
             "[op.a]\ninvoke = { type = “a” }".to_owned(),
@@ -124,28 +124,25 @@ fn what_would_go_wrong_in_silence_is_told() {
         ("[op.a]\nresend = 30".to_owned(), "from 0 to 1"),
         (
             "[op.a]\nafter = 'b'\n[op.b]\nafter = 'a'".to_owned(),
-            "follows itself",
+            "form a cycle",
         ),
         ("[op.a]\ninvoke = { type = 7 }".to_owned(), "needs a `type`"),
         (
             "[op.a]\ninvoke = { type = 'a', n = '{n: 1..9}' }".to_owned(),
-            "this is sent",
+            "an outgoing message cannot contain",
         ),
         (
             "[op.a]\nok = { n = '{n: > m}' }".to_owned(),
-            "`m` has no value",
+            "`m` is compared before it is bound",
         ),
-        (
-            "[op.a]\nok = { in_reply_to = 1 }".to_owned(),
-            "leave them out",
-        ),
+        ("[op.a]\nok = { in_reply_to = 1 }".to_owned(), "remove them"),
         (
             "[op.a]\ndraw.n = 'int'".to_owned(),
-            "the request has no \"{n}\"",
+            "the request does not use \"{n}\"",
         ),
         (
             KV.replace("'kv'", "'mutex'") + "[op.acquire]",
-            "write an [op.release]",
+            "needs exactly one [op.release]",
         ),
         (
             format!("{KV}[op.write]\n[op.read]\ninvoke = {{ type = 'get' }}"),
@@ -153,15 +150,15 @@ fn what_would_go_wrong_in_silence_is_told() {
         ),
         (
             format!("{rule}one = '{{x}}'\nwithin_s = 1"),
-            "`within_s` means nothing beside `one`",
+            "`within_s` has no effect with `one`",
         ),
         (
             format!("{rule}at_most = 1\nper = '{{x}}'\nminus = {{ type = 'b' }}"),
-            "`minus` takes no x",
+            "`minus` does not capture {x}",
         ),
         (
             "[workload]\nextends = 'echo'\n[op.a]".to_owned(),
-            "`op` comes from echo",
+            "cannot override `op` of echo",
         ),
         (
             "[workload]\nextends = 'ecko'".to_owned(),
@@ -224,7 +221,7 @@ fn exercises_are_what_the_schema_allows() {
 #[test]
 fn permits_are_no_capacity() {
     let file = "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\npermits = 3";
-    assert_told(&[(file.to_owned(), "only a semaphore")]);
+    assert_told(&[(file.to_owned(), "applies only to semaphores")]);
 }
 
 #[test]

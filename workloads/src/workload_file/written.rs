@@ -15,83 +15,84 @@ use crate::workload::Bug;
 
 /// A workload file.
 #[derive(Deserialize, JsonSchema)]
-#[schemars(title = "A workload of Splitbrain")]
+#[schemars(title = "Splitbrain workload")]
 pub(super) struct WorkloadFile {
     #[serde(default)]
     pub(super) workload: Head,
-    /// The options of runs, as in suites, unless flags say otherwise. Usual are two clients for
-    /// each node and 50 operations a second for ten seconds.
+    /// Default run options, with the same keys as in suites. Command-line flags override them. By
+    /// default, there are two clients per node and 50 operations per second for 10 seconds.
     #[serde(default)]
     pub(super) options: RunOptions,
     #[serde(default)]
     pub(super) availability: RawAvailability,
-    /// Where the variables of all operations come from: "int", "text", "count", "seen", "1..9", a
-    /// list to choose from, or a value.
+    /// Value generators for the variables of all operations: "int", "text", "count", "seen", a
+    /// range such as "1..9", a list to choose from, or a constant.
     #[serde(default)]
     pub(super) draw: BTreeMap<String, Value>,
-    /// The operations of clients. Without any, they are those of the model.
+    /// The client operations. Defaults to the model's operations.
     #[serde(default)]
     pub(super) op: BTreeMap<String, WrittenOp>,
-    /// Rules over messages.
+    /// Rules that messages must follow.
     #[serde(default)]
     pub(super) rule: BTreeMap<String, WrittenRule>,
-    /// Checks with names and descriptions of their own.
+    /// Checks with custom names and descriptions.
     #[serde(default)]
     pub(super) check: BTreeMap<String, WrittenCheck>,
-    /// The bugs that the reference program has with `--bug NAME`, for `splitbrain check-suite`.
+    /// Bugs that `--bug NAME` enables in the reference program. Used by `splitbrain check-suite`.
     #[serde(default)]
     pub(super) bug: BTreeMap<String, Bug>,
-    /// The promises that a program must keep, each with the check that enforces it.
+    /// The requirements that a program must meet, each with the check that enforces it.
     #[serde(default)]
     pub(super) requirement: BTreeMap<String, WrittenRequirement>,
-    /// Exceptions and delays for `splitbrain check-suite`, by the name of a variant or a bug.
+    /// Exceptions and delays for `splitbrain check-suite`, keyed by variant or bug name.
     #[serde(default)]
     pub(super) variant: VariantTables,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
 pub(super) struct Head {
-    /// One line for lists.
+    /// A one-line description, shown in listings.
     pub(super) title: Option<String>,
-    /// What a node has to do.
+    /// A description of the task that a node must implement.
     pub(super) doc: Option<String>,
-    /// The built-in workload to which this file adds rules and options.
+    /// A built-in workload that this file extends with rules and options.
     pub(super) extends: Option<String>,
     #[serde(flatten)]
     pub(super) common: Common,
-    /// What is promised about it.
+    /// The consistency level that the model is checked against.
     #[schemars(example = &"linearizable")]
     pub(super) level: Option<String>,
-    /// What a register holds before anything is written; null if it is not said.
+    /// The initial value of a register. Defaults to null.
     #[serde(default)]
     #[schemars(with = "Value")]
     pub(super) initial: Value,
-    /// How many may hold a semaphore at once.
+    /// Number of clients that may hold a semaphore at the same time.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub(super) permits: Option<u32>,
     /// The only messages that nodes may send each other.
     pub(super) between_nodes: Option<Value>,
-    /// Clients that are part of Splitbrain; the operations of the file are then only examples.
+    /// The name of a built-in client implementation. If set, the operations in this file serve only
+    /// as examples.
     pub(super) clients: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct WrittenCheck {
-    /// What it demands.
+    /// A description of the property that the check verifies.
     pub(super) doc: String,
-    /// The model whose check has this name and description.
+    /// The model whose check gets this name and description.
     pub(super) model: Option<String>,
-    /// A monitor that is part of Splitbrain.
+    /// The name of a built-in monitor.
     pub(super) monitor: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct WrittenRequirement {
-    /// The promise, as a sentence for students.
+    /// The requirement, as a sentence for students.
     pub(crate) text: String,
-    /// The check that enforces it: one of this workload, one that every run has, or an item of
-    /// this suite.
+    /// The check that enforces the requirement: one of the workload's checks, a check that every
+    /// run has, or an item of this suite.
     pub(crate) check: String,
-    /// A `[bug.NAME]` that breaks this requirement and no other.
+    /// A `[bug.NAME]` that violates only this requirement.
     pub(crate) bug: Option<String>,
 }

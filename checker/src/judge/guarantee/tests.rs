@@ -21,7 +21,7 @@ fn every_model_is_judged_at_its_levels_only() {
     };
     insta::assert_snapshot!(
         unknown.check().expect_err("counters have two levels"),
-        @"a counter is judged as linearizable and eventual, not as causal"
+        @"the counter model does not support causal (supported: linearizable, eventual)"
     );
 }
 
@@ -38,7 +38,10 @@ fn a_register_is_judged_by_the_level_asked_for() {
     assert_eq!(judge(Level::Regular).verdict, Verdict::Invalid);
     let sequential = judge(Level::Sequential);
     assert_eq!(sequential.verdict, Verdict::Valid);
-    assert_eq!(sequential.summary, "The history is sequential.");
+    assert_eq!(
+        sequential.summary,
+        "The history is sequentially consistent."
+    );
 }
 
 proptest! {

@@ -50,24 +50,12 @@ fn a_violated_level_is_explained_by_lines_of_the_history() {
         std::slice::from_ref(&violation.summary),
     ]
     .concat();
-    insta::assert_snapshot!(sentences.join("\n").replace(", ", ",\n  "), @r#"
-    Process 7 wrote 1 of "x" (line 2),
-      and then,
-      in the same session,
-      process 7 wrote 2 of "x" (line 4).
-    Process 7 wrote 2 of "x" (line 4),
-      and process 8 read 2 of "x" (line 6),
-      which is that value.
-    Process 8 read 2 of "x" (line 6),
-      and then,
-      in the same session,
-      process 8 read 1 of "x" (line 8).
-    Process 7 wrote 1 of "x" (line 2),
-      and process 8 read 1 of "x" (line 8),
-      which is that value.
-    Process 8 read 1 of "x" (line 8),
-      though it came after this,
-      whose value or a newer one was due: process 7 wrote 2 of "x" (line 4).
+    insta::assert_snapshot!(sentences.join("\n"), @r#"
+    Op 2 wrote 1, and then op 4 wrote 2 in the same session.
+    Op 4 wrote 2, and op 6 observed that write.
+    Op 6 read 2, and then op 8 read 1 in the same session.
+    Op 2 wrote 1, and op 8 observed that write.
+    Stale read on key "x": op 8 read 1, although it comes after a newer write (op 4 wrote 2).
     "#);
     assert_eq!(violation.proof, [0, 1, 2, 3]);
 }
@@ -80,7 +68,7 @@ fn eventual_consistency_needs_reads_after_the_last_writes() {
     ");
     let level = level_report.level(Level::Eventual).expect("a level");
     assert_eq!(level.holds, None, "{level:?}");
-    let why = "no reads after the last writes would show it";
+    let why = "there are not enough reads after the last writes";
     assert_eq!(level.unknown.as_deref(), Some(why));
 }
 
@@ -94,8 +82,8 @@ fn repeated_writes_leave_the_levels_unknown() {
         (level_report.levels.len(), level_report.strongest.len()),
         (0, 0)
     );
-    let why = "reads do not tell which write they saw: 1 was written more than once, or was there \
-               before (lines 2 and 2)";
+    let why =
+        "reads cannot be matched to writes, because 1 was written more than once (op 2 and op 2)";
     assert_eq!(level_report.unknown.as_deref(), Some(why));
 }
 

@@ -7,7 +7,7 @@ use crate::judge::explainer::Explainer;
 use crate::model::{ContainerOp, Discipline};
 use crate::recorded::{Val, Values};
 use crate::timed::Timed;
-use crate::words::listed;
+use crate::words::{counted, listed};
 
 type Op = ContainerOp<Val>;
 
@@ -49,7 +49,10 @@ pub(super) fn wrong_values(explainer: &Explainer<'_, Op>, discipline: Discipline
     let unseen = unseen.count();
     let perhaps = match unseen {
         0 => String::new(),
-        _ => format!(" ({unseen} operations without a known end may have taken one each)"),
+        _ => format!(
+            " ({} may account for up to {unseen})",
+            counted(unseen, "indeterminate removal")
+        ),
     };
     let lost = if unseen < lost.len() {
         lost
@@ -58,16 +61,16 @@ pub(super) fn wrong_values(explainer: &Explainer<'_, Op>, discipline: Discipline
     };
     let values = explainer.values();
     let sentences = [
-        named(values, lost, &format!("never came out{perhaps}")),
+        named(values, lost, &format!("were never removed{perhaps}")),
         named(
             values,
             all(|count| count.put > 0 && count.taken > count.put),
-            "came out more often than they had been put in",
+            "were removed more times than they were added",
         ),
         named(
             values,
             all(|count| count.put == 0),
-            "came out that nobody put in",
+            "were removed but never added",
         ),
     ];
     sentences.into_iter().flatten().collect()
@@ -104,7 +107,7 @@ pub(super) fn named(values: &Values, mut all: Vec<Val>, what: &str) -> Option<St
     let more = all.len() - shown.len();
     shown.extend((more > 0).then(|| format!("{more} more")));
     Some(format!(
-        "In all, {} values {what}: {}.",
+        "In total, {} values {what}: {}.",
         all.len(),
         listed(&shown)
     ))

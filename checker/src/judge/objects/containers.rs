@@ -11,6 +11,7 @@ use crate::model::{Container, ContainerOp, Discipline};
 use crate::recorded::{History, Recorded, Val, Values};
 use crate::rules::{Kind, Ruling, Witness, bag, more_out, priority_queue, queue, stack};
 use crate::timed::Timed;
+use crate::words::counted;
 
 /// Containers: values are put in (`enqueue`, `push`, `insert`, `put`) and taken out (`dequeue`,
 /// `pop`, `take`). `drain` takes out all of them.
@@ -37,8 +38,7 @@ impl Containers {
             return Ok(value);
         }
         Err(format!(
-            "the greatest comes out of a priority queue, so its values are whole numbers, and this \
-             one is {}; number them by their order",
+            "priority queue values must be integers, got {}. Replace each value with its rank",
             history.values.show(value)
         ))
     }
@@ -75,14 +75,12 @@ impl Containers {
             }
             (EventKind::Ok, None) => {
                 let shown = history.values.show(recorded.answer);
-                return Err(format!(
-                    "a drain has the value [v, ...], and this one has {shown}"
-                ));
+                return Err(format!("a drain must return a list, got {shown}"));
             }
             _ => {
                 return Err(
-                    "a drain that did not end may have taken any number of values, which cannot \
-                     be judged; take them out one by one"
+                    "cannot check an indeterminate drain, because it may have removed any number \
+                     of values. Remove values one at a time instead"
                         .to_owned(),
                 );
             }
@@ -130,7 +128,7 @@ impl Object for Containers {
                 let [put, take] = self.words();
                 let noun = self.noun();
                 return Err(format!(
-                    "a {noun} has the functions {put}, {take} and peek, and not `{other}`"
+                    "unknown {noun} function `{other}` (expected {put}, {take} or peek)"
                 ));
             }
         }
@@ -158,12 +156,13 @@ impl Object for Containers {
     }
 
     fn did(&self, op: &Op, values: &Values) -> String {
+        let [put, took] = self.verbs();
         match *op {
-            Op::Put(value) => format!("put {} in", values.show(value)),
-            Op::Take(value) => format!("took {} out", values.show(value)),
-            Op::Peek(value) => format!("found {} to be next", values.show(value)),
-            Op::FindNothing => "found nothing".to_owned(),
-            Op::TakeUnseen => "took something out".to_owned(),
+            Op::Put(value) => format!("{put} {}", values.show(value)),
+            Op::Take(value) => format!("{took} {}", values.show(value)),
+            Op::Peek(value) => format!("peeked at {}", values.show(value)),
+            Op::FindNothing => format!("found the {} empty", self.noun()),
+            Op::TakeUnseen => format!("{took} an unknown value"),
         }
     }
 
@@ -182,10 +181,7 @@ impl Object for Containers {
     }
 
     fn conditions(&self) -> &'static [&'static str] {
-        &[
-            "Every value that came out had been put in by somebody, and none came out more often \
-             than that.",
-        ]
+        &["No value was removed more times than it was added."]
     }
 
     fn reads<'a>(&self, op: &'a Op) -> &'a [Val] {
@@ -217,46 +213,52 @@ impl Containers {
         explainer: &Explainer<'_, Op>,
         witness: &Witness<Op>,
     ) -> (String, Vec<String>) {
-        let noun = self.noun();
+        let [added, _] = self.verbs();
         let (summary, mut steps) = match (witness.kind, &witness.ops[..]) {
             (Kind::NeverPut | Kind::ThinAir, [take, ..]) => (
-                format!("{}, which nobody put in.", explainer.sentence(*take)),
-                vec![format!(
-                    "No operation in this history, finished or not, put that into the {noun}."
-                )],
+                format!(
+                    "{}, but that value was never {added}.",
+                    explainer.describe(*take)
+                ),
+                Vec::new(),
             ),
             (Kind::TakenTwice, all) if too_often::is_put_often(explainer, all) => {
                 too_often::explain(explainer, all)
             }
             (Kind::TakenTwice, [one, other, put]) => (
                 format!(
-                    "One value came out twice: {} and {}.",
-                    explainer.describe(*one),
-                    explainer.describe(*other)
+                    "{}, but that value was {added} only once ({}).",
+                    // A drain can return both.
+                    match explainer.name(*one) == explainer.name(*other) {
+                        true => format!("{} twice", explainer.describe(*one)),
+                        false => explainer.describe_all(&[*one, *other]),
+                    },
+                    explainer.name(*put)
                 ),
-                vec![format!(
-                    "{}, and nobody put it in again.",
-                    explainer.sentence(*put)
-                )],
+                Vec::new(),
             ),
             (Kind::TakenEarly, [take, put]) => (
-                format!("{} before it was put in.", explainer.sentence(*take)),
+                format!(
+                    "{} before {} {added} it.",
+                    explainer.describe(*take),
+                    explainer.name(*put)
+                ),
                 vec![
-                    format!("The only one to put it in: {}.", explainer.describe(*put)),
                     explainer.before(*take, *put),
+                    format!("No other operation {added} that value."),
                 ],
             ),
             (Kind::NotGreatest, [taken, others @ ..]) => (
                 format!(
-                    "{} although something greater was there.",
-                    explainer.sentence(*taken)
+                    "{}, but a greater value was present.",
+                    explainer.describe(*taken)
                 ),
                 presences(explainer, others, *taken),
             ),
             (Kind::MissedValue, [find, others @ ..]) => (
                 format!(
-                    "{}, although there was something at every moment.",
-                    explainer.sentence(*find)
+                    "{}, but it held at least one value throughout that operation.",
+                    explainer.describe(*find)
                 ),
                 presences(explainer, others, *find),
             ),
@@ -265,6 +267,15 @@ impl Containers {
         };
         steps.extend(unseen(explainer, &witness.ops));
         (summary, steps)
+    }
+
+    /// The past tense of adding and removing a value.
+    fn verbs(&self) -> [&'static str; 2] {
+        match self.0.discipline {
+            Discipline::First | Discipline::Any => ["enqueued", "dequeued"],
+            Discipline::Last => ["pushed", "popped"],
+            Discipline::Greatest => ["inserted", "removed"],
+        }
     }
 
     /// The usual names of putting in and taking out.
@@ -280,57 +291,56 @@ impl Containers {
 /// Explains values of a stack that contradict its order.
 fn of_stack(explainer: &Explainer<'_, Op>, kind: Kind, all: &[u32]) -> (String, Vec<String>) {
     let summary = match kind {
-        Kind::LostValue => "A value never came out, although one below it did.",
-        _ => "These values cannot have come out in this order.",
+        Kind::LostValue => "a value was never popped, although a value below it was.",
+        _ => "values were not popped in last-in, first-out order.",
     };
-    let rule = "What was put in last has to come out first: no order of these operations gives \
-                that.";
-    let mut by_call = all.to_vec();
-    by_call.sort_unstable_by_key(|op| explainer.op(*op).call);
-    let sentences: Vec<String> = if all.len() > MAX_CHAIN {
+    let steps = if all.len() > MAX_CHAIN {
         presences_of(explainer, &too_often::puts(explainer, all), all)
     } else {
-        let follows = |pair: &&[u32]| explainer.op(pair[0]).precedes(explainer.op(pair[1]));
-        let pairs = by_call.windows(2).filter(follows);
-        pairs
-            .map(|pair| explainer.before(pair[0], pair[1]))
-            .collect()
+        explainer.sequence(all)
     };
-    (
-        summary.to_owned(),
-        sentences.into_iter().chain([rule.to_owned()]).collect(),
-    )
+    (summary.to_owned(), steps)
 }
 
 /// Explains values of a queue that contradict its order.
 fn of_queue(explainer: &Explainer<'_, Op>, kind: Kind, all: &[u32]) -> (String, Vec<String>) {
+    let value = |op: &u32| match explainer.op(*op).op {
+        Op::Put(value) | Op::Take(value) | Op::Peek(value) => explainer.show(value),
+        Op::FindNothing | Op::TakeUnseen => "another value".to_owned(),
+    };
+    let enqueued = |first: &u32, second: &u32| {
+        format!(
+            "{} and completed before the enqueue of {} ({}) started.",
+            explainer.sentence(*first),
+            value(second),
+            explainer.name(*second)
+        )
+    };
     match (kind, all) {
         (Kind::OutOfOrder, [first, second, taken, late]) => (
             format!(
-                "{}, although another value was before it and still there.",
-                explainer.sentence(*taken)
+                "{}, but {} was still ahead of it in the queue.",
+                explainer.describe(*taken),
+                value(first)
             ),
             vec![
-                explainer.before(*first, *second),
-                explainer.before(*taken, *late),
-                "What was put in first has to come out first.".to_owned(),
+                enqueued(first, second),
+                format!(
+                    "{}, but started after {} completed.",
+                    explainer.sentence(*late),
+                    explainer.name(*taken)
+                ),
             ],
         ),
         (Kind::LostValue, [first, second, taken, ..]) => (
             format!(
-                "{}: that never came out, although something that was put in later did.",
-                explainer.sentence(*first)
+                "{}, but {} was ahead of it and was never dequeued.",
+                explainer.describe(*taken),
+                value(first)
             ),
-            vec![
-                explainer.before(*first, *second),
-                format!("{}.", explainer.sentence(*taken)),
-                "What was put in first has to come out first.".to_owned(),
-            ],
+            vec![enqueued(first, second)],
         ),
-        (_, all) => {
-            let sentences: Vec<String> = all.iter().map(|op| explainer.describe(*op)).collect();
-            (explainer.together(&sentences), Vec::new())
-        }
+        (_, all) => (explainer.together(all), Vec::new()),
     }
 }
 
@@ -340,8 +350,8 @@ fn unseen(explainer: &Explainer<'_, Op>, ops: &[u32]) -> Option<String> {
     let unseen = ops.iter().filter(is_unseen).count();
     (unseen > 0).then(|| {
         format!(
-            "{unseen} operations without a known end may each have taken one value out, but they \
-             are too few or too late for all that is missing."
+            "The missing values cannot all be explained by {}.",
+            counted(unseen, "indeterminate removal")
         )
     })
 }
@@ -364,7 +374,7 @@ fn presences_of(explainer: &Explainer<'_, Op>, puts: &[u32], among: &[u32]) -> V
         .take(MAX_PRESENCES)
         .map(|put| presence(explainer, *put, among));
     let more = puts.len().saturating_sub(MAX_PRESENCES);
-    let more = (more > 0).then(|| format!("So were {more} other values."));
+    let more = (more > 0).then(|| format!("The same applies to {}.", counted(more, "more value")));
     sentences.chain(more).collect()
 }
 
@@ -374,17 +384,12 @@ fn presence(explainer: &Explainer<'_, Op>, put: u32, among: &[u32]) -> String {
         return String::new();
     };
     let takes = |op: &&u32| explainer.op(**op).op == Op::Take(value);
+    let (value, put) = (explainer.show(value), explainer.name(put));
     match among.iter().find(takes) {
         Some(take) => format!(
-            "{} was there: {} and was done before, and {} began later.",
-            explainer.show(value),
-            explainer.describe(put),
-            explainer.describe(*take)
+            "The value {value} was present from the completion of {put} until the start of {}.",
+            explainer.name(*take)
         ),
-        None => format!(
-            "{} was there: {} and was done before, and nobody took it out.",
-            explainer.show(value),
-            explainer.describe(put)
-        ),
+        None => format!("The value {value} was added by {put} and never removed."),
     }
 }

@@ -9,6 +9,7 @@ use crate::model::{Counter, CounterOp};
 use crate::recorded::{History, Recorded, Val, Values};
 use crate::rules::{Kind, Ruling, Witness, counter};
 use crate::timed::Timed;
+use crate::words::counted;
 
 /// Counters with the functions `add` (or `inc`, `dec`) and `read`.
 #[derive(Debug, Clone, Copy, Default)]
@@ -18,7 +19,7 @@ impl Counters {
     fn number(history: &History, value: Val) -> Result<i64, String> {
         value.as_integer().ok_or_else(|| {
             format!(
-                "a counter knows integers of up to 62 bits, and this is {}",
+                "counter values must be integers of at most 62 bits, got {}",
                 history.values.show(value)
             )
         })
@@ -60,7 +61,7 @@ impl Object for Counters {
             }
             other => {
                 return Err(format!(
-                    "a counter has the functions add and read, and not `{other}`"
+                    "unknown counter function `{other}` (expected add or read)"
                 ));
             }
         }
@@ -76,7 +77,7 @@ impl Object for Counters {
     }
 
     fn conditions(&self) -> &'static [&'static str] {
-        &["Every read is within what can have been added and subtracted by then."]
+        &["Every read is within the range of possible totals."]
     }
 
     fn did(&self, op: &CounterOp, _: &Values) -> String {
@@ -91,38 +92,31 @@ impl Object for Counters {
         explainer: &Explainer<'_, CounterOp>,
         witness: &Witness<CounterOp>,
     ) -> (String, Vec<String>) {
+        let number = |op: &u32| match explainer.op(*op).op {
+            CounterOp::Add(number) | CounterOp::Read(number) => i128::from(number),
+        };
+        let at_least = |read: &u32, least: i128| {
+            format!("{}, expected at least {least}.", explainer.describe(*read))
+        };
+        let only_grows = "No operation in this history decreases the counter.".to_owned();
         match (witness.kind, &witness.ops[..]) {
             (Kind::StaleRead, [first, second]) => (
-                format!(
-                    "{}, which is less than before.",
-                    explainer.sentence(*second)
-                ),
-                vec![
-                    explainer.before(*first, *second),
-                    "Nothing is subtracted in this history, so a later read does not find less."
-                        .to_owned(),
-                ],
+                at_least(second, number(first)),
+                vec![explainer.did_before(*first, *second), only_grows],
             ),
-            (Kind::MissedAdd, [first, second, between @ ..]) => (
-                format!(
-                    "{}, which misses what was added since {}.",
-                    explainer.sentence(*second),
-                    explainer.describe(*first)
-                ),
-                vec![added_between(explainer, between)],
-            ),
-            (kind, [read, ..]) => (
-                format!(
-                    "{}, which is {} than there can have been.",
-                    explainer.sentence(*read),
-                    if kind == Kind::MissedAdd {
-                        "less"
-                    } else {
-                        "more"
-                    }
-                ),
-                vec![bounds(explainer, witness, *read)],
-            ),
+            (Kind::MissedAdd, [first, second, between @ ..]) => {
+                let sum: i128 = between.iter().map(number).sum();
+                let added = format!(
+                    "{}, and {} totaling {sum} started and completed between the two reads.",
+                    explainer.sentence(*first),
+                    counted(between.len(), "acknowledged add")
+                );
+                (
+                    at_least(second, number(first) + sum),
+                    vec![added, only_grows],
+                )
+            }
+            (_, [read, ..]) => bounds(explainer, witness, *read),
             _ => (String::new(), Vec::new()),
         }
     }
@@ -147,24 +141,14 @@ impl Object for Counters {
     }
 }
 
-/// Explains what was added between two reads.
-fn added_between(explainer: &Explainer<'_, CounterOp>, adds: &[u32]) -> String {
-    let number = |add: &u32| match explainer.op(*add).op {
-        CounterOp::Add(number) => i128::from(number),
-        CounterOp::Read(_) => 0,
-    };
-    let sum: i128 = adds.iter().map(number).sum();
-    format!(
-        "{sum} had been added by {} acknowledged operations that began after the first read and \
-         ended before the second, and nothing is subtracted in this history.",
-        adds.len()
-    )
-}
-
 /// Explains the least or greatest value that a read can find.
-fn bounds(explainer: &Explainer<'_, CounterOp>, witness: &Witness<CounterOp>, read: u32) -> String {
+fn bounds(
+    explainer: &Explainer<'_, CounterOp>,
+    witness: &Witness<CounterOp>,
+    read: u32,
+) -> (String, Vec<String>) {
     let mut sums = [0i128; 2];
-    let mut counts = [0u64; 2];
+    let mut counts = [0usize; 2];
     for timed in &witness.proof {
         if let CounterOp::Add(number) = timed.op {
             sums[usize::from(number < 0)] += i128::from(number);
@@ -172,25 +156,22 @@ fn bounds(explainer: &Explainer<'_, CounterOp>, witness: &Witness<CounterOp>, re
         }
     }
     let (added, taken) = (sums[0], -sums[1]);
-    let less = match counts[1] {
-        0 => String::new(),
-        _ if witness.kind == Kind::MissedAdd => {
-            format!(" and at most {taken} can have been subtracted before it ended")
-        }
-        _ => format!(" and {taken} had been subtracted when it began"),
+    let (read, limit) = (explainer.describe(read), added - taken);
+    let (summary, adds, subtractions) = match witness.kind {
+        Kind::MissedAdd => (
+            format!("{read}, expected at least {limit}."),
+            format!(
+                "Before the read started, {} had added {added}.",
+                counted(counts[0], "acknowledged operation")
+            ),
+            format!("At most {taken} could have been subtracted before the read completed."),
+        ),
+        _ => (
+            format!("{read}, expected at most {limit}."),
+            format!("Before the read completed, adds totaling {added} had started."),
+            format!("Before the read started, acknowledged operations had subtracted {taken}."),
+        ),
     };
-    let rest = sums[0] + sums[1];
-    match witness.kind {
-        Kind::MissedAdd => format!(
-            "{} had been added by {} acknowledged operations when it began{less}: {rest} is the \
-             least that it can find. {}.",
-            added,
-            counts[0],
-            explainer.began(read)
-        ),
-        _ => format!(
-            "Whatever had begun before it ended adds up to {added} at most{less}: it cannot find \
-             more than {rest}."
-        ),
-    }
+    let subtractions = (counts[1] > 0).then_some(subtractions);
+    (summary, [adds].into_iter().chain(subtractions).collect())
 }

@@ -6,6 +6,7 @@ use crate::judge::object::Object;
 use crate::judge::parts::Intake;
 use crate::model::Model;
 use crate::recorded::{History, Recorded, Val, Values};
+use crate::words::counted;
 
 /// Semaphores with the functions `acquire` and `release`. Any process may release a permit, also
 /// one that was never acquired (Dijkstra, 1965; `java.util.concurrent.Semaphore`).
@@ -75,7 +76,7 @@ impl Object for CountingSemaphores {
             "release" => PermitsOp::Release,
             other => {
                 return Err(format!(
-                    "a semaphore has the functions acquire and release, and not `{other}`"
+                    "unknown semaphore function `{other}` (expected acquire or release)"
                 ));
             }
         };
@@ -95,6 +96,6 @@ impl Object for CountingSemaphores {
     }
 
     fn state(&self, free: &u32, _: &Values) -> Option<String> {
-        Some(format!("had {free} free permits"))
+        Some(format!("had {}", counted(*free as usize, "free permit")))
     }
 }

@@ -101,8 +101,8 @@ impl Object for Deques {
             "pop_back" => pop(Side::Back),
             other => {
                 return Err(format!(
-                    "a deque has the functions push_front, push_back, pop_front and pop_back, and \
-                     not `{other}`"
+                    "unknown deque function `{other}` (expected push_front, push_back, pop_front \
+                     or pop_back)"
                 ));
             }
         });
@@ -116,13 +116,13 @@ impl Object for Deques {
         };
         match *op {
             DequeOp::Push(side, value) => {
-                format!("put {} in at the {}", values.show(value), end(side))
+                format!("pushed {} to the {}", values.show(value), end(side))
             }
             DequeOp::Pop(side, Some(value)) => {
-                format!("took {} out at the {}", values.show(value), end(side))
+                format!("popped {} from the {}", values.show(value), end(side))
             }
-            DequeOp::Pop(_, None) => "found nothing".to_owned(),
-            DequeOp::PopUnseen(side) => format!("took something out at the {}", end(side)),
+            DequeOp::Pop(_, None) => "found the deque empty".to_owned(),
+            DequeOp::PopUnseen(side) => format!("popped an unknown value from the {}", end(side)),
         }
     }
 

@@ -3,7 +3,7 @@
 use rustc_hash::FxHashSet;
 
 use super::balance::named;
-use super::function;
+use super::{function, unwritten};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
@@ -47,7 +47,7 @@ impl Object for GrowingSets {
             "read" | "r" => {}
             other => {
                 return Err(format!(
-                    "a growing set has the functions add and read, and not `{other}`"
+                    "unknown grow-only set function `{other}` (expected add or read)"
                 ));
             }
         }
@@ -113,51 +113,51 @@ fn why_of_one(explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, 
     match (witness.kind, &witness.ops[..]) {
         (Kind::ThinAir, [read, ..]) => (
             format!(
-                "{}: nobody added {}.",
-                explainer.sentence(*read),
-                shown(&of_proof, values)
+                "{}, but {} was never added.",
+                explainer.describe(*read),
+                unwritten(&GrowingSets::default(), explainer, *read)
             ),
-            vec!["No add in this history, finished or not, has that value.".to_owned()],
+            Vec::new(),
         ),
         (Kind::LongFork, [one, other]) => (
-            "Two reads each miss a value that the other one has.".to_owned(),
-            vec![
-                format!("{}.", explainer.sentence(*one)),
-                format!("{}.", explainer.sentence(*other)),
-                format!(
-                    "The first has {}, which the second misses, and misses {}, which the \
-                         second has: neither can have been before the other.",
-                    only(*one, *other).unwrap_or_default(),
-                    only(*other, *one).unwrap_or_default()
-                ),
-            ],
+            format!(
+                "{}, but one result must be a subset of the other.",
+                explainer.describe_all(&witness.ops)
+            ),
+            vec![format!(
+                "Only {} contains {}, and only {} contains {}.",
+                explainer.name(*one),
+                only(*one, *other).unwrap_or_default(),
+                explainer.name(*other),
+                only(*other, *one).unwrap_or_default()
+            )],
         ),
         (Kind::FutureRead, [read, add]) => (
-            format!("{} before it was added.", explainer.sentence(*read)),
+            format!(
+                "{} before {}.",
+                explainer.describe(*read),
+                explainer.describe(*add)
+            ),
             vec![explainer.before(*read, *add)],
         ),
         (Kind::StaleRead, [between, later, earlier]) => (
             format!(
-                "{}: it has the value that was added later, and not the one before.",
-                explainer.sentence(*between)
+                "{}, which contains {} but not {}.",
+                explainer.describe(*between),
+                only(*earlier, *later).unwrap_or_default(),
+                only(*later, *earlier).unwrap_or_default()
             ),
-            vec![explainer.before(*later, *earlier)],
+            explainer.sequence(&[*later, *earlier]),
         ),
         (Kind::StaleRead, [later, earlier]) => (
             format!(
-                "{} and misses {}, which was there before.",
-                explainer.sentence(*earlier),
+                "{}, but the result should contain {}.",
+                explainer.describe(*earlier),
                 only(*later, *earlier).unwrap_or_default()
             ),
-            vec![
-                explainer.before(*later, *earlier),
-                "Nothing is removed from this set.".to_owned(),
-            ],
+            vec![explainer.did_before(*later, *earlier)],
         ),
-        (_, all) => {
-            let sentences: Vec<String> = all.iter().map(|op| explainer.describe(*op)).collect();
-            (explainer.together(&sentences), Vec::new())
-        }
+        (_, all) => (explainer.together(all), Vec::new()),
     }
 }
 
@@ -178,11 +178,15 @@ fn wrong_values(explainer: &Explainer<'_, Op>, read: u32) -> Vec<String> {
     let added: FxHashSet<Val> = adds.iter().map(|(value, _)| *value).collect();
     let thin_air = found.iter().copied().filter(|value| !added.contains(value));
     let sentences = [
-        named(explainer.values(), missed.collect(), "are missing there"),
+        named(
+            explainer.values(),
+            missed.collect(),
+            "are missing from the read",
+        ),
         named(
             explainer.values(),
             thin_air.collect(),
-            "are there that nobody added",
+            "were read but never added",
         ),
     ];
     sentences.into_iter().flatten().collect()
@@ -192,14 +196,12 @@ fn wrong_values(explainer: &Explainer<'_, Op>, read: u32) -> Vec<String> {
 pub(super) fn set_of(history: &History, answer: Val) -> Result<Box<[Val]>, String> {
     let Some(found) = history.values.items(answer) else {
         let shown = history.values.show(answer);
-        return Err(format!(
-            "a read of a set answers [v, ...], and this one has {shown}"
-        ));
+        return Err(format!("a set read must return a list, got {shown}"));
     };
     let mut found = found.to_vec();
     found.sort_unstable();
     if found.windows(2).any(|pair| pair[0] == pair[1]) {
-        return Err("this read of a set has a value twice; a set holds each once".to_owned());
+        return Err("a set read must not contain duplicate values".to_owned());
     }
     Ok(found.into())
 }

@@ -2,13 +2,14 @@
 
 use super::function;
 use crate::EventKind;
-use crate::judge::explainer::Explainer;
+use crate::judge::explainer::{Explainer, capital};
 use crate::judge::object::Object;
 use crate::judge::parts::Intake;
 use crate::model::{Held, Lock, LockOp};
 use crate::recorded::{History, Recorded, Val, Values};
 use crate::rules::{Kind, Ruling, Witness, lock};
 use crate::timed::Timed;
+use crate::words::counted;
 
 /// Locks with the functions `acquire` and `release`. A number in the answer to an acquire is its
 /// fencing token.
@@ -61,7 +62,7 @@ fn token(history: &History, recorded: &Recorded) -> Result<Option<u64>, String> 
         .and_then(|token| u64::try_from(token).ok());
     let token = token.ok_or_else(|| {
         let shown = history.values.show(answer);
-        format!("a fencing token is a whole number from 0 to 2^62, and this one is {shown}")
+        format!("a fencing token must be an integer from 0 to 2^62, got {shown}")
     });
     token.map(Some)
 }
@@ -98,7 +99,7 @@ impl Object for Locks {
             other => {
                 let noun = self.noun();
                 return Err(format!(
-                    "a {noun} has the functions acquire and release, and not `{other}`"
+                    "unknown {noun} function `{other}` (expected acquire or release)"
                 ));
             }
         }
@@ -118,46 +119,52 @@ impl Object for Locks {
 
     fn did(&self, op: &Op, _: &Values) -> String {
         match op {
-            Op::Acquire { token: None, .. } => "acquired it".to_owned(),
+            Op::Acquire { token: None, .. } => "acquired the lock".to_owned(),
             Op::Acquire {
                 token: Some(token), ..
-            } => format!("acquired it with token {token}"),
-            Op::Release { .. } => "released it".to_owned(),
+            } => format!("acquired the lock with token {token}"),
+            Op::Release { .. } => "released the lock".to_owned(),
         }
     }
 
     fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let sentences = || {
-            let sentences = witness.ops.iter();
-            sentences.map(|op| format!("{}.", explainer.sentence(*op)))
-        };
         let by = |op: &u32| match explainer.op(*op).op {
             Op::Acquire { by, .. } | Op::Release { by } => by,
         };
         let is_one = witness.ops.iter().map(by).is_sorted_by(|a, b| a == b);
-        let (summary, last) = match witness.kind {
-            Kind::TooManyHolders if is_one && self.model.permits == 1 => (
+        let (noun, permits) = (self.noun, self.model.permits);
+        let (summary, last) = match (witness.kind, &witness.ops[..]) {
+            (Kind::TooManyHolders, [first, ..]) if is_one && permits == 1 => (
                 format!(
-                    "One process acquired the {} that it held already.",
-                    self.noun()
+                    "{} acquired the {noun} while already holding it.",
+                    explainer.process(*first)
                 ),
-                "A reentrant lock allows that: judge it with --model reentrant-mutex.".to_owned(),
+                "If the lock is reentrant, use `--model reentrant-mutex`.",
             ),
-            Kind::TooManyHolders => (
+            (Kind::TooManyHolders, _) => (
                 format!(
-                    "More than {} held the {} at once.",
-                    self.model.permits,
-                    self.noun()
+                    "the {noun} had more than {} at the same time.",
+                    counted(permits as usize, "holder")
                 ),
-                "Whoever acquired it holds it from then on until the release begins.".to_owned(),
+                "A process holds the lock from the completion of its acquire until the start of \
+                 its release.",
             ),
-            Kind::TokenBackwards => (
-                "A token is not greater than one that was handed out before.".to_owned(),
-                "Tokens grow with every acquisition.".to_owned(),
+            (Kind::TokenBackwards, all) => (
+                token_backwards(explainer, all),
+                "Each acquire must return a greater token than the previous one.",
             ),
-            _ => return self.unheld(explainer, &witness.ops),
+            (_, all) => return self.unheld(explainer, all),
         };
-        (summary, sentences().chain([last]).collect())
+        let step = |op: u32| {
+            let did = self.did(&explainer.op(op).op, explainer.values());
+            capital(&format!(
+                "{} {did} ({}).",
+                explainer.process(op),
+                explainer.name(op)
+            ))
+        };
+        let steps = explainer.by_call(&witness.ops).into_iter().map(step);
+        (summary, steps.chain([last.to_owned()]).collect())
     }
 
     fn state(&self, state: &Held<u32>, _: &Values) -> Option<String> {
@@ -169,26 +176,39 @@ impl Locks {
     /// Explains the release of a lock that the process did not hold, perhaps because it had
     /// released it before.
     fn unheld(&self, explainer: &Explainer<'_, Op>, all: &[u32]) -> (String, Vec<String>) {
-        let noun = self.noun;
-        let rule = "Every release needs an acquisition of the same process before.".to_owned();
-        match *all {
-            [acquire, release, again] => (
-                format!(
-                    "{}, but did not hold the {noun}: it was acquired in line {} and already \
-                     released in line {}.",
-                    explainer.sentence(again),
-                    explainer.recorded(acquire).call_line,
-                    explainer.recorded(release).call_line,
-                ),
-                vec![rule],
-            ),
-            _ => {
-                let sentences = all.iter().map(|op| format!("{}.", explainer.sentence(*op)));
-                (
-                    format!("Somebody released the {noun} without holding it."),
-                    sentences.chain([rule]).collect(),
-                )
-            }
+        let Some((&release, earlier)) = all.split_last() else {
+            return (String::new(), Vec::new());
+        };
+        let summary = format!(
+            "{} released the {} ({}) without holding it.",
+            explainer.process(release),
+            self.noun,
+            explainer.name(release)
+        );
+        let steps = match *earlier {
+            [acquire, release] => vec![format!(
+                "It had acquired the lock in {} and already released it in {}.",
+                explainer.name(acquire),
+                explainer.name(release)
+            )],
+            _ => explainer.sentences(earlier, &[]),
+        };
+        (summary, steps)
+    }
+}
+
+/// Summarizes fencing tokens that do not increase.
+fn token_backwards(explainer: &Explainer<'_, Op>, all: &[u32]) -> String {
+    let tokens = all.iter().filter_map(|op| match explainer.op(*op).op {
+        Op::Acquire { token, .. } => Some((*op, token?)),
+        Op::Release { .. } => None,
+    });
+    for (first, old) in tokens.clone() {
+        let follows = |op: u32| explainer.op(first).precedes(explainer.op(op));
+        if let Some((op, new)) = tokens.clone().find(|(op, new)| *new <= old && follows(*op)) {
+            let name = explainer.name(op);
+            return format!("{name} returned token {new}, expected a token greater than {old}.");
         }
     }
+    "the tokens do not increase in the order in which the lock was held.".to_owned()
 }

@@ -3,7 +3,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::balance::named;
-use super::function;
+use super::{function, unwritten};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
@@ -63,7 +63,7 @@ impl Logs {
             _ if recorded.end != EventKind::Ok || answer == Val::NULL => Ok(None),
             _ if is_repeated && !self.has_offsets => Ok(None),
             None if !is_repeated => Err(format!(
-                "an append is answered with its offset or with nothing, and this one with {}",
+                "an append must return its offset or null, got {}",
                 history.values.show(answer)
             )),
             offset => Ok(offset),
@@ -106,21 +106,21 @@ impl Object for Logs {
                 let found = history.values.items(recorded.answer);
                 let found = found.ok_or_else(|| {
                     let found = shown(recorded.answer);
-                    format!("a read of a log answers [v, ...], and this one {found}")
+                    format!("a log read must return a list, got {found}")
                 })?;
                 intake.did(Op::Read(found.into()));
             }
             "poll" => {
                 let offset = offset(recorded.argument).ok_or_else(|| {
                     let asked = shown(recorded.argument);
-                    format!("a poll asks for an offset, and this one for {asked}")
+                    format!("the value of a poll must be an offset, got {asked}")
                 })?;
                 let found = (recorded.answer != Val::NULL).then_some(recorded.answer);
                 intake.did(Op::Poll { offset, found });
             }
             other => {
                 return Err(format!(
-                    "a log has the functions append, read and poll, and not `{other}`"
+                    "unknown log function `{other}` (expected append, read or poll)"
                 ));
             }
         }
@@ -145,7 +145,7 @@ impl Object for Logs {
             Op::Append {
                 value,
                 offset: Some(offset),
-            } => format!("appended {} at {offset}", show(value)),
+            } => format!("appended {} at offset {offset}", show(value)),
             Op::Read(found) => {
                 let mut sentences: Vec<String> = found.iter().take(MAX_SHOWN).map(show).collect();
                 let more = found.len() - sentences.len();
@@ -155,35 +155,43 @@ impl Object for Logs {
             Op::Poll {
                 offset,
                 found: Some(found),
-            } => format!("found {} at {offset}", show(found)),
-            Op::Poll { offset, .. } => format!("found nothing at {offset}"),
+            } => format!("found {} at offset {offset}", show(found)),
+            Op::Poll { offset, .. } => format!("found nothing at offset {offset}"),
         }
     }
 
     fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let sentences = |ops: &[u32]| -> Vec<String> {
-            ops.iter()
-                .map(|op| format!("{}.", explainer.sentence(*op)))
-                .collect()
+        let all = explainer.by_call(&witness.ops);
+        let (Some(first), Some(last)) = (witness.ops.get(..1), all.rchunks(1).next()) else {
+            return (String::new(), Vec::new());
         };
-        let first = witness.ops.first().map(|op| explainer.sentence(*op));
-        let first = first.unwrap_or_default();
-        let last = witness.ops.iter().max_by_key(|op| explainer.op(**op).call);
-        let last = last.map(|op| explainer.sentence(*op)).unwrap_or_default();
-        let summary = match witness.kind {
-            Kind::ThinAir => format!("{first}, and nobody appended that."),
-            Kind::LongFork => "Two reads disagree on what stands where.".to_owned(),
-            Kind::SamePlace => "Two values stand at one place.".to_owned(),
-            Kind::TwoPlaces => "One value stands at two places.".to_owned(),
-            Kind::TooFar => format!("{first}, behind more values than were ever appended."),
-            Kind::FutureRead => format!("{first} before it was appended."),
-            Kind::OutOfOrder => "Two values stand in the wrong order.".to_owned(),
-            Kind::LostValue => format!("{first}, and there is no place left for that."),
-            _ => format!("{last} and misses what was appended before."),
+        let never_appended;
+        let (subject, problem) = match witness.kind {
+            Kind::ThinAir => {
+                let value = unwritten(self, explainer, first[0]);
+                never_appended = format!("but {value} was never appended");
+                (first, &*never_appended)
+            }
+            Kind::LongFork => (&all[..], "but one result must be a prefix of the other"),
+            Kind::SamePlace => (&all[..], "which puts two values at the same offset"),
+            Kind::TwoPlaces => (&all[..], "which puts one value at two offsets"),
+            Kind::TooFar => (
+                first,
+                "but too few values were appended to reach that offset",
+            ),
+            Kind::FutureRead => (
+                first,
+                "which includes a value that had not been appended yet",
+            ),
+            Kind::OutOfOrder => (
+                last,
+                "which contradicts the real-time order of the operations",
+            ),
+            Kind::LostValue => (first, "but no offset is left for that value"),
+            _ => (last, "but a value that was appended earlier is missing"),
         };
-        let mut by_call = witness.ops.clone();
-        by_call.sort_unstable_by_key(|op| explainer.op(*op).call);
-        let mut steps = sentences(&by_call);
+        let summary = format!("{}, {problem}.", explainer.describe_all(subject));
+        let mut steps = explainer.sentences(&all, subject);
         steps.extend(misread(explainer.ops(), witness.kind));
         let reads = witness.ops.iter().rev().map(|op| explainer.op(*op));
         steps.extend(reads.into_iter().find_map(|read| missing(explainer, read)));
@@ -221,7 +229,7 @@ fn missing(explainer: &Explainer<'_, Op>, read: &Timed<Op>) -> Option<String> {
         _ => None,
     });
     let missed = missed.filter(|value| !found.contains(value)).collect();
-    named(explainer.values(), missed, "are missing in what was read")
+    named(explainer.values(), missed, "are missing from the read")
 }
 
 /// A hint if the history was probably recorded wrongly.
@@ -234,8 +242,8 @@ fn misread(ops: &[Timed<Op>], kind: Kind) -> Option<String> {
     });
     if is_about_places && offsets.min() == Some(1) {
         return Some(
-            "The least offset in this history is 1, and the first value of a log stands at 0: \
-             perhaps whoever recorded it counted from 1."
+            "Offsets start at 0, but the lowest offset in this history is 1. Check whether it was \
+             recorded with 1-based offsets."
                 .to_owned(),
         );
     }
@@ -246,8 +254,8 @@ fn misread(ops: &[Timed<Op>], kind: Kind) -> Option<String> {
     let is_first = answered.next();
     let is_repeated = |(value, at): (Val, u32)| offset(value) == Some(at);
     (is_first.is_some_and(is_repeated) && answered.all(is_repeated)).then(|| {
-        "Every append was answered with its own value, which is taken for the offset. If it only \
-         repeats the value, write `null` instead."
+        "Every append returned the appended value, which Splitbrain treated as an offset. If the \
+         response only echoes the value, record `null` instead."
             .to_owned()
     })
 }

@@ -64,7 +64,9 @@ impl Registers {
             return Err(unknown(function(history, recorded)));
         }
         if !self.has_cas {
-            return Err("a register has no cas; see --model cas-register".to_owned());
+            return Err(
+                "the register model does not support cas. Use `--model cas-register`".to_owned(),
+            );
         }
         let cas = self.cas(history, recorded)?;
         let is_failed = matches!(
@@ -86,7 +88,7 @@ impl Registers {
         let Some([from, to]) = pair.and_then(|pair| <&[Val; 2]>::try_from(pair).ok()) else {
             let shown = history.values.show(recorded.argument);
             return Err(format!(
-                "a cas has the value [from, to], and this one has {shown}"
+                "the value of a cas must be [from, to], got {shown}"
             ));
         };
         // Many clients complete with `ok` and the answer `false`.
@@ -100,7 +102,7 @@ impl Registers {
 }
 
 fn unknown(function: &str) -> String {
-    format!("a register has the functions read, write and cas, and not `{function}`")
+    format!("unknown register function `{function}` (expected read, write or cas)")
 }
 
 impl Object for Registers {
@@ -151,10 +153,7 @@ impl Object for Registers {
     }
 
     fn conditions(&self) -> &'static [&'static str] {
-        &[
-            "Every value that was found had been written, and another one had not certainly taken \
-             its place.",
-        ]
+        &["No read returned a value that was never written or was known to have been overwritten."]
     }
 
     fn did(&self, op: &Op, values: &Values) -> String {
@@ -170,7 +169,7 @@ impl Object for Registers {
                 let (from, to) = (show(from), show(to));
                 match succeeded {
                     Some(false) => {
-                        format!("tried to change {from} to {to} and found another value")
+                        format!("failed to change {from} to {to}")
                     }
                     _ => format!("changed {from} to {to}"),
                 }
@@ -179,46 +178,48 @@ impl Object for Registers {
     }
 
     fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
+        let found = |op: u32| explainer.show(stale::value_needed(&explainer.op(op).op));
         match (witness.kind, &witness.ops[..]) {
             (Kind::ThinAir, [op, ..]) => (
-                format!("{}: nobody wrote that value.", explainer.sentence(*op)),
+                format!(
+                    "{}, but no operation wrote {}.",
+                    explainer.describe(*op),
+                    found(*op)
+                ),
                 vec![format!(
-                    "Before anything was written there was {}, and no write in this history, \
-                     finished or not, wrote what was found.",
+                    "The initial value is {}.",
                     explainer.show(self.model.initial)
                 )],
             ),
             (Kind::FutureRead, [read, write]) => (
-                format!("{} before that was written.", explainer.sentence(*read)),
-                vec![
-                    format!("The first to write it: {}.", explainer.describe(*write)),
-                    format!(
-                        "{}, but the read had returned by then.",
-                        explainer.began(*write)
-                    ),
-                ],
-            ),
-            (Kind::DoubleCas, [one, other]) => (
                 format!(
-                    "Two compare-and-sets found the same value, which was there once: {} and {}.",
-                    explainer.describe(*one),
-                    explainer.describe(*other)
+                    "{}, but {} had not been written yet.",
+                    explainer.describe(*read),
+                    found(*read)
                 ),
-                vec![
-                    "Every value is written once in this history.".to_owned(),
-                    "The first of both replaced the value, so the second cannot have found it."
-                        .to_owned(),
-                ],
+                vec![format!(
+                    "The first write of that value is {}, which started after {} completed.",
+                    explainer.name(*write),
+                    explainer.name(*read)
+                )],
+            ),
+            (Kind::DoubleCas, [one, _]) => (
+                format!(
+                    "{}, but only one of them can succeed.",
+                    explainer.describe_all(&witness.ops)
+                ),
+                vec![format!(
+                    "The register held {} only once, because no value is written twice.",
+                    found(*one)
+                )],
             ),
             (Kind::CasCycle, cycle) => (
                 format!(
-                    "{} compare-and-sets each need the value of another one.",
-                    cycle.len()
+                    "{}, but each of these operations depends on a value that only another of them \
+                     wrote.",
+                    explainer.describe_all(cycle)
                 ),
-                cycle
-                    .iter()
-                    .map(|op| format!("{}.", explainer.sentence(*op)))
-                    .collect(),
+                Vec::new(),
             ),
             (Kind::StaleRead, [later, earlier]) => stale::after_cas(explainer, *later, *earlier),
             (Kind::Overwritten, [finder, other, writers @ ..]) => {

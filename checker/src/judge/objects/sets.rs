@@ -54,14 +54,14 @@ impl Object for Sets {
         match op {
             SetOp::Add {
                 was_new: Some(false),
-            } => "added it, and it was there",
-            SetOp::Add { .. } => "added it",
+            } => "tried to add the element but found it present",
+            SetOp::Add { .. } => "added the element",
             SetOp::Remove {
                 was_there: Some(false),
-            } => "found nothing to remove",
-            SetOp::Remove { .. } => "removed it",
-            SetOp::Contains(true) => "found it",
-            SetOp::Contains(false) => "did not find it",
+            } => "tried to remove the element but found it absent",
+            SetOp::Remove { .. } => "removed the element",
+            SetOp::Contains(true) => "found the element",
+            SetOp::Contains(false) => "did not find the element",
         }
         .to_owned()
     }
@@ -71,26 +71,24 @@ impl Object for Sets {
         explainer: &Explainer<'_, SetOp>,
         witness: &Witness<SetOp>,
     ) -> (String, Vec<String>) {
-        let also = |ops: &[u32]| -> Vec<String> {
-            ops.iter()
-                .map(|op| format!("{}.", explainer.sentence(*op)))
-                .collect()
-        };
         match (witness.kind, &witness.ops[..]) {
             (Kind::ThinAir, [found, ..]) => (
-                format!("{}, and nobody added it.", explainer.sentence(*found)),
-                vec!["No add in this history, finished or not, has that element.".to_owned()],
+                format!("{}, but it was never added.", explainer.describe(*found)),
+                Vec::new(),
             ),
             (Kind::TakenTwice, [one, other, rest @ ..]) => (
                 format!(
-                    "It was removed twice: {} and {}.",
-                    explainer.describe(*one),
-                    explainer.describe(*other)
+                    "{}, but it was added only once.",
+                    explainer.describe_all(&[*one, *other])
                 ),
-                [also(rest), vec!["It was added once.".to_owned()]].concat(),
+                explainer.sentences(rest, &[*one, *other]),
             ),
             (Kind::FutureRead | Kind::TakenEarly, [early, add]) => (
-                format!("{} before it was added.", explainer.sentence(*early)),
+                format!(
+                    "{} before {} added it.",
+                    explainer.describe(*early),
+                    explainer.name(*add)
+                ),
                 vec![explainer.before(*early, *add)],
             ),
             (Kind::SeenAfterRemoval, all) => {
@@ -103,28 +101,29 @@ impl Object for Sets {
                 };
                 match pairs.find(follows) {
                     Some((removal, seen)) => (
-                        format!("{} after it had been removed.", explainer.sentence(seen)),
+                        format!(
+                            "{} after {} had removed it.",
+                            explainer.describe(seen),
+                            explainer.name(removal)
+                        ),
                         vec![
                             explainer.before(removal, seen),
-                            "Nobody added it again.".to_owned(),
+                            "No operation added the element again.".to_owned(),
                         ],
                     ),
-                    None => (explainer.together(&also(all)), Vec::new()),
+                    None => (explainer.together(all), Vec::new()),
                 }
             }
             (Kind::MissedValue, [missed, first, rest @ ..]) => (
-                format!("{} although it was there.", explainer.sentence(*missed)),
+                format!("{}, but it was in the set.", explainer.describe(*missed)),
                 [
-                    vec![explainer.before(*first, *missed)],
-                    also(rest),
-                    vec!["Nothing removed it in between.".to_owned()],
+                    vec![explainer.did_before(*first, *missed)],
+                    explainer.sentences(rest, &[*first]),
+                    vec!["No operation could have removed it in between.".to_owned()],
                 ]
                 .concat(),
             ),
-            (_, all) => {
-                let sentences: Vec<String> = all.iter().map(|op| explainer.describe(*op)).collect();
-                (explainer.together(&sentences), Vec::new())
-            }
+            (_, all) => (explainer.together(all), Vec::new()),
         }
     }
 
@@ -138,7 +137,7 @@ impl Object for Sets {
     }
 
     fn state(&self, is_there: &bool, _: &Values) -> Option<String> {
-        let word = if *is_there { "there" } else { "absent" };
+        let word = if *is_there { "present" } else { "absent" };
         Some(format!("was {word}"))
     }
 }
@@ -155,11 +154,11 @@ pub(super) fn parse_element_op(
         "contains" if recorded.end != EventKind::Ok => return Ok(None),
         "contains" => SetOp::Contains(as_bool(recorded.answer).ok_or_else(|| {
             let shown = history.values.show(recorded.answer);
-            format!("contains answers true or false, and this one {shown}")
+            format!("`contains` must return true or false, got {shown}")
         })?),
         other => {
             return Err(format!(
-                "a set has the functions add, remove, contains and read, and not `{other}`"
+                "unknown set function `{other}` (expected add, remove, contains or read)"
             ));
         }
     }))

@@ -9,22 +9,14 @@ type Explanation = (String, Vec<String>);
 
 /// States which operation found a stale value, and which one wrote or read the newer value.
 fn replaced(explainer: &Explainer<'_, Op<Val>>, finder: u32, other: u32) -> String {
-    let instead = explainer.show(value_after(&explainer.op(other).op));
-    let it = match &explainer.op(finder).op {
-        Op::Cas { from, .. } => explainer.show(*from),
-        _ => "it".to_owned(),
+    let newer = explainer.show(value_after(&explainer.op(other).op));
+    let did = match (&explainer.op(other).op, &explainer.op(finder).op) {
+        (Op::Read(_), _) => "read the newer value",
+        (_, Op::Read(_)) => "changed it to",
+        _ => "changed the value to",
     };
-    let finder = explainer.sentence(finder);
-    match &explainer.op(other).op {
-        Op::Read(_) => format!(
-            "{finder}, but {instead} had replaced {it} before: {}.",
-            explainer.describe(other)
-        ),
-        _ => format!(
-            "{finder}, but {instead} had replaced {it} in line {}.",
-            explainer.recorded(other).ret_line
-        ),
-    }
+    let (finder, other) = (explainer.describe(finder), explainer.name(other));
+    format!("{finder}, after {other} had {did} {newer}.")
 }
 
 /// Explains a stale value: another one was there after all writes of it had returned.
@@ -38,34 +30,30 @@ pub(super) fn overwritten(
     let found = value_found(&explainer.op(finder).op)
         .copied()
         .unwrap_or(initial);
-    let (value, instead) = (explainer.show(found), value_after(&explainer.op(other).op));
+    let value = explainer.show(found);
     let mut steps: Vec<String> = writers
         .iter()
-        .map(|m| explainer.before(*m, other))
+        .map(|m| explainer.did_before(*m, other))
         .collect();
-    if steps.is_empty() {
-        steps.push(format!(
-            "The {value} from the beginning was there before anything was written."
-        ));
-    }
+    steps.push(explainer.before(other, finder));
     let may_write = |timed: &&Timed<Op<Val>>| match timed.op {
         Op::Write(value) => value == found,
         Op::Cas { to, succeeded, .. } => to == found && succeeded != Some(false),
         Op::Read(_) => false,
     };
     let count = explainer.ops().iter().filter(may_write).count();
-    steps.push(match count - writers.len().min(count) {
-        0 => format!("Nobody else wrote {value}."),
+    if writers.is_empty() {
+        steps.push(format!("The initial value is {value}."));
+    }
+    steps.push(match count.saturating_sub(writers.len()) {
+        0 => format!("No operation wrote {value} again."),
         _ => format!(
-            "Whoever else wrote {value} had returned by then, or began after {} had returned.",
-            explainer.describe(finder)
+            "Every other write of {value} completed before {} started, or started after {} \
+             completed.",
+            explainer.name(other),
+            explainer.name(finder)
         ),
     });
-    steps.push(explainer.before(other, finder));
-    steps.push(format!(
-        "So {} was there in between, and nobody wrote {value} after that.",
-        explainer.show(instead)
-    ));
     (replaced(explainer, finder, other), steps)
 }
 
@@ -80,23 +68,19 @@ pub(super) fn after_cas(
         .copied()
         .unwrap_or_else(|| value_after(first));
     let [value_shown, instead] = [value, value_after(then)].map(|value| explainer.show(value));
-    let summary = match (first, then) {
-        (Op::Write(_), _) => format!(
-            "{} before {value_shown} was written.",
-            explainer.sentence(later)
-        ),
-        (_, Op::Cas { from, .. }) if *from == value => format!(
-            "{}, but the cas in line {} had replaced it by {instead}.",
-            explainer.sentence(earlier),
-            explainer.recorded(later).call_line,
+    let summary = match first {
+        Op::Write(_) => format!(
+            "{} before {} wrote {value_shown}.",
+            explainer.describe(later),
+            explainer.name(earlier)
         ),
         _ => replaced(explainer, earlier, later),
     };
     let steps = vec![
         explainer.before(later, earlier),
         format!(
-            "{instead} was made of {value_shown} by compare-and-set, and every value is written \
-             once: {value_shown} was there before {instead}, and did not come back."
+            "One or more compare-and-sets changed {value_shown} to {instead}, and no value is \
+             written twice."
         ),
     ];
     (summary, steps)
@@ -120,32 +104,28 @@ pub(super) fn value_cycle(
         .copied()
         .unwrap_or_else(|| value_after(last));
     let value = |op: u32| value_after(&explainer.op(op).op);
-    let there_before = |one, other| {
-        format!(
-            "So {} was there before {}.",
-            explainer.show(one),
-            explainer.show(other)
-        )
-    };
     let mut steps = Vec::new();
     if all.len() == 4 {
-        steps.push(explainer.before(a_first, b_last));
-        steps.push(there_before(value(a_first), value(b_last)));
+        steps.push(format!(
+            "{} and completed before {} started, so {} is older than {}.",
+            explainer.sentence(a_first),
+            explainer.name(b_last),
+            explainer.show(value(a_first)),
+            explainer.show(value(b_last))
+        ));
     }
     steps.push(explainer.before(b_first, a_last));
-    steps.push(there_before(value(b_first), found));
     let is_one_each = value(a_first) == found && value(b_first) == value(b_last);
+    let shown = explainer.show(found);
     steps.push(match all.len() {
-        3 if found == initial => format!(
-            "But {} was there before anything was written.",
-            explainer.show(found)
-        ),
-        4 if is_one_each => {
-            "Every value is written once, so one that was replaced does not come back.".to_owned()
+        3 if found == initial => {
+            format!("The initial value is {shown}, and no operation wrote it again.")
         }
+        4 if is_one_each => format!("No operation wrote {shown} again."),
         _ => format!(
-            "Compare-and-sets made {} directly of what was there before, with nothing in between.",
-            explainer.show(found)
+            "These values were written by an unbroken chain of compare-and-set operations, so \
+             {shown} cannot come after {}.",
+            explainer.show(value(b_first))
         ),
     });
     (replaced(explainer, a_last, b_first), steps)
@@ -161,6 +141,13 @@ pub(super) fn value_found(op: &Op<Val>) -> Option<&Val> {
             ..
         } => Some(value),
         _ => None,
+    }
+}
+
+/// The value that a read returned or a compare-and-set expected.
+pub(super) fn value_needed(op: &Op<Val>) -> Val {
+    match *op {
+        Op::Read(value) | Op::Write(value) | Op::Cas { from: value, .. } => value,
     }
 }
 

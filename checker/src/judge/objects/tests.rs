@@ -33,47 +33,47 @@ fn unsupported_operations_are_refused() {
         (
             ModelKind::Register,
             "0: |- cas [1,2] -|",
-            "a register has no cas; see --model cas-register",
+            "the register model does not support cas. Use `--model cas-register`",
         ),
         (
             ModelKind::Kv,
             "0: |- cas 1 -|",
-            "a cas has the value [from, to], and this one has 1",
+            "the value of a cas must be [from, to], got 1",
         ),
         (
             ModelKind::LwwRegister,
             "0: |- push 1 -|",
-            "a register with versions has the functions write and read, and not `push`",
+            "unknown versioned register function `push` (expected write or read)",
         ),
         (
             ModelKind::MvRegister,
             "0: |- read 5 -|",
-            "a read answers a list of versions, and this one 5",
+            "a read must return a list of versions, got 5",
         ),
         (
             ModelKind::Set,
             "0: |- contains 5 = 7 -|",
-            "contains answers true or false, and this one 7",
+            "`contains` must return true or false, got 7",
         ),
         (
             ModelKind::Set,
             "0: |- contains 5 = 7 -|  |- read [] -|",
-            "contains answers true or false, and this one 7",
+            "`contains` must return true or false, got 7",
         ),
         (
             ModelKind::Set,
             "0: |- read [1,1] -|",
-            "this read of a set has a value twice; a set holds each once",
+            "a set read must not contain duplicate values",
         ),
         (
             ModelKind::Queue,
             "0: |- drain 5 -|",
-            "a drain has the value [v, ...], and this one has 5",
+            "a drain must return a list, got 5",
         ),
         (
             ModelKind::Log,
             "0: |- poll \"a\" = null -|",
-            "a poll asks for an offset, and this one for \"a\"",
+            "the value of a poll must be an offset, got \"a\"",
         ),
     ] {
         let misfit = judged(named, picture).expect_err(picture);
@@ -144,10 +144,7 @@ fn priority_queues_hold_integers() {
     assert_eq!(found("-3", "2", "2"), Ok(Verdict::Valid));
     assert_eq!(found("-3", "2", "-3"), Ok(Verdict::Invalid));
     let misfit = found("1.5", "2", "2").expect_err("no order");
-    assert!(
-        misfit.what.contains("its values are whole numbers"),
-        "{misfit}"
-    );
+    assert!(misfit.what.contains("values must be integers"), "{misfit}");
 }
 
 #[test]
@@ -282,10 +279,10 @@ fn aborted_reads_are_found() {
     assert_eq!(kind(ModelKind::GSet, twice), "thin-air-read");
     insta::assert_snapshot!(
         explain(ModelKind::GSet, "0: |- add 1 -x  |- add 2 -|  |- read [1,2] -|"), @r"
-    aborted-read: Process 0 read [1, 2] (line 1), which comes from an operation that failed.
-    - Process 0 added 1 (line 1).
-    - In line 1 it was told that this failed: it did not happen, and must not be seen. If it 
-      may have happened, the answer has to be `info`.
+    aborted-read: Aborted read: op 2 read [1, 2], but that result depends on a failed 
+      operation (op 0, which added 1).
+    - A failed operation must have no effect. If op 0 may have taken effect, it must be 
+      reported as indeterminate (`info`).
     ops [0, 2], proof [0, 2]
     ");
 }
@@ -316,8 +313,7 @@ fn thin_air_reads_are_found_without_a_search() {
         assert_eq!(judgement.methods.get("values"), Some(&1), "{judgement:?}");
     }
     insta::assert_snapshot!(explain(ModelKind::Set, "0: |- remove 2 -|  |- read [7] -|"), @r"
-    thin-air-read: Process 0 read [7] (line 1), and nobody added that.
-    - No add in this history, finished or not, has that value.
+    thin-air-read: Unexpected value: op 1 read [7], but 7 was never added.
     ops [1], proof [1]
     ");
 }
@@ -330,18 +326,18 @@ fn a_counter_goes_both_ways() {
         0: |- add 5 -|  |- add 1 -|  |- read 1 -|
         1:     |- add -2 --...
     "), @r"
-    missed-add: Process 0 read 1 (line 2), which is less than there can have been.
-    - 6 had been added by 2 acknowledged operations when it began and at most 2 can have 
-      been subtracted before it ended: 4 is the least that it can find. That began in line 2.
+    missed-add: Missed updates: op 3 read 1, expected at least 4.
+    - Before the read started, 2 acknowledged operations had added 6.
+    - At most 2 could have been subtracted before the read completed.
     ops [3], proof [0, 1, 2, 3]
     ");
     insta::assert_snapshot!(explain(ModelKind::Counter, "
         0: |- add -2 -|  |- add -1 -|  |- read 3 -|
         1:     |- add 5 --...
     "), @r"
-    phantom-add: Process 0 read 3 (line 2), which is more than there can have been.
-    - Whatever had begun before it ended adds up to 5 at most and 3 had been subtracted when 
-      it began: it cannot find more than 2.
+    phantom-add: Unexpected total: op 3 read 3, expected at most 2.
+    - Before the read completed, adds totaling 5 had started.
+    - Before the read started, acknowledged operations had subtracted 3.
     ops [3], proof [0, 1, 2, 3]
     ");
 }
@@ -350,11 +346,12 @@ fn a_counter_goes_both_ways() {
 fn a_token_that_is_not_greater() {
     insta::assert_snapshot!(
         explain(ModelKind::Mutex, "0: |- acquire = 3 -|  |- release -|  |- acquire = 2 -|"), @r"
-    token-backwards: A token is not greater than one that was handed out before.
-    - Process 0 acquired it with token 3 (line 1).
-    - Process 0 released it (line 1).
-    - Process 0 acquired it with token 2 (line 1).
-    - Tokens grow with every acquisition.
+    token-backwards: Fencing token out of order: op 2 returned token 2, expected a token 
+      greater than 3.
+    - Process 0 acquired the lock with token 3 (op 0).
+    - Process 0 released the lock (op 1).
+    - Process 0 acquired the lock with token 2 (op 2).
+    - Each acquire must return a greater token than the previous one.
     ops [0, 1, 2], proof [0, 1, 2]
     ");
 }
@@ -362,11 +359,9 @@ fn a_token_that_is_not_greater() {
 #[test]
 fn violations_of_a_log_are_explained() {
     let summary = |picture| {
-        let judgement = judged(ModelKind::Log, picture).expect(picture);
-        let [violation] = &judgement.violations[..] else {
-            panic!("{picture}: {judgement:?}");
-        };
-        format!("{}: {}", violation.kind, violation.summary)
+        let explanation = explain(ModelKind::Log, picture);
+        let (summary, _) = explanation.split_once("\nops").expect("the operations");
+        summary.split("\n- ").next().unwrap_or_default().to_owned()
     };
     let all = [
         "0: |- append 1 -|  |- read [1,7] -|",
@@ -378,13 +373,19 @@ fn violations_of_a_log_are_explained() {
         "0: |- append 1 -|  |- read [] -|",
     ];
     insta::assert_snapshot!(all.map(summary).join("\n"), @r"
-    thin-air-read: Process 0 read [1, 7] (line 1), and nobody appended that.
-    same-place: Two values stand at one place.
-    two-places: One value stands at two places.
-    too-far: Process 0 appended 1 at 5 (line 1), behind more values than were ever appended.
-    future-read: Process 0 read [1] (line 1) before it was appended.
-    out-of-order: Two values stand in the wrong order.
-    missed-value: Process 0 read [] (line 1) and misses what was appended before.
+    thin-air-read: Unexpected value: op 1 read [1, 7], but 7 was never appended.
+    same-place: Duplicate offset: op 0 appended 1 at offset 0 and op 1 appended 2 at offset 
+      0, which puts two values at the same offset.
+    two-places: Inconsistent offsets: op 0 appended 1 at offset 0 and op 2 found 1 at offset 
+      1, which puts one value at two offsets.
+    too-far: Offset out of range: op 0 appended 1 at offset 5, but too few values were 
+      appended to reach that offset.
+    future-read: Future read: op 0 read [1], which includes a value that had not been 
+      appended yet.
+    out-of-order: Wrong order: op 2 read [2, 1], which contradicts the real-time order of the 
+      operations.
+    missed-value: Missed value: op 1 read [], but a value that was appended earlier is 
+      missing.
     ");
 }
 
@@ -393,7 +394,7 @@ fn states_are_described() {
     let mut values = Values::default();
     let [one, two] = [1, 2].map(|n| values.number(&n.into()));
     let text = |state: Option<String>| state.unwrap_or_default();
-    assert_eq!(text(Sets::default().state(&true, &values)), "was there");
+    assert_eq!(text(Sets::default().state(&true, &values)), "was present");
     assert_eq!(text(Sets::default().state(&false, &values)), "was absent");
     assert_eq!(text(Counters::default().state(&7, &values)), "was 7");
     let sets = WholeSets::default();
@@ -544,6 +545,6 @@ fn an_answer_that_may_be_an_offset_is_one() {
     let many = both("").replace("[1,0]", all).replacen("2:", "99:", 1) + &many;
     assert_eq!(verdict(ModelKind::Log, &many), Verdict::Valid);
     let refused = judged(ModelKind::Log, "0: |- append 1 = -1 -|").expect_err("no offset");
-    let expected = "an append is answered with its offset or with nothing, and this one with -1";
+    let expected = "an append must return its offset or null, got -1";
     assert_eq!(refused.what, expected);
 }

@@ -58,7 +58,7 @@ impl Model for Text {
 fn text(history: &History, value: Val) -> Result<Arc<str>, String> {
     let json = history.values.whole(value);
     let text = serde_json::from_str::<Option<String>>(&json);
-    let text = text.map_err(|_| format!("its values are texts, and this is {json}"))?;
+    let text = text.map_err(|_| format!("values must be strings, got {json}"))?;
     Ok(text.unwrap_or_default().into())
 }
 
@@ -89,7 +89,7 @@ impl Object for Texts {
             "get" | "read" => {}
             other => {
                 return Err(format!(
-                    "a text has the functions put, append and get, and not `{other}`"
+                    "unknown text function `{other}` (expected put, append or get)"
                 ));
             }
         }
@@ -98,9 +98,9 @@ impl Object for Texts {
 
     fn did(&self, op: &TextOp, _: &Values) -> String {
         match op {
-            TextOp::Put(text) => format!("put {text:?}"),
+            TextOp::Put(text) => format!("wrote {text:?}"),
             TextOp::Append(text) => format!("appended {text:?}"),
-            TextOp::Get(text) => format!("got {text:?}"),
+            TextOp::Get(text) => format!("read {text:?}"),
         }
     }
 

@@ -46,32 +46,25 @@ pub(super) fn explain(explainer: &Explainer<'_, Op>, all: &[u32]) -> (String, Ve
     let put_before = explainer.ops().iter().filter(|timed| is_before(timed));
     let is_same = |timed: &&Timed<Op>| timed.op == Op::Put(value);
     let value = explainer.show(value);
-    let line = explainer.recorded(last).ret_line;
     let mut steps = Vec::new();
+    let counts = format!("{value} was added {put} but removed {taken}");
+    let until = explainer.name(last);
     let summary = if put_before.filter(is_same).count() > 0 {
-        let since = puts
-            .first()
-            .map_or(0, |put| explainer.recorded(*put).call_line);
+        let since = explainer.name(puts.first().copied().unwrap_or(last));
         steps.push(format!(
-            "Before line {since}, {value} had come out as often as it had been put in."
+            "Before {since}, {value} had been removed as many times as it had been added."
         ));
-        format!("From line {since} to {line}, {value} was put in {put} and came out {taken}.")
+        format!("from {since} to {until}, {counts}.")
     } else if all_puts(explainer, last) == puts.len() {
-        format!("{value} was put in {put} and came out {taken}.")
+        format!("{counts}.")
     } else {
-        format!("By line {line}, {value} had been put in {put}, and had come out {taken}.")
+        format!("by the time {until} completed, {counts}.")
     };
-    let mut by_call = all.to_vec();
-    by_call.sort_unstable_by_key(|op| explainer.op(*op).call);
-    let sentences = by_call
-        .iter()
-        .map(|op| format!("{}.", explainer.sentence(*op)));
+    let mut sentences = explainer.sentences(all, &[]);
     // Of many operations only the last one is described.
-    let sentences = sentences.skip(if all.len() > MAX_SHOWN {
-        all.len() - 1
-    } else {
-        0
-    });
+    if sentences.len() > MAX_SHOWN {
+        sentences.drain(..sentences.len() - 1);
+    }
     steps.extend(sentences);
     (summary, steps)
 }

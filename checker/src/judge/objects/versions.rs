@@ -92,12 +92,12 @@ impl Object for LastWriters {
     fn did(&self, op: &StampedOp, values: &Values) -> String {
         let show = |(_, entry): &Stamped<Entry>| {
             let [value, timestamp] = [entry.value, entry.timestamp].map(|val| values.show(val));
-            format!("{value} at {timestamp}")
+            format!("{value} with timestamp {timestamp}")
         };
         match op {
             VersionedOp::Write(version) => format!("wrote {}", show(version)),
             VersionedOp::Read(Some(version)) => format!("read {}", show(version)),
-            VersionedOp::Read(None) => "found nothing".to_owned(),
+            VersionedOp::Read(None) => "read no value".to_owned(),
         }
     }
 }
@@ -133,7 +133,7 @@ impl Object for MultiValues {
                     None => {
                         let shown = history.values.show(answer);
                         return Err(format!(
-                            "a read answers a list of versions, and this one {shown}"
+                            "a read must return a list of versions, got {shown}"
                         ));
                     }
                 };
@@ -166,7 +166,7 @@ impl Object for MultiValues {
         let show = |version: &Clocked<Val>| at_clock(version, values);
         match op {
             VersionedOp::Write(version) => format!("wrote {}", show(version)),
-            VersionedOp::Read(found) if found.is_empty() => "found nothing".to_owned(),
+            VersionedOp::Read(found) if found.is_empty() => "read no value".to_owned(),
             VersionedOp::Read(found) => {
                 let found: Vec<String> = found.iter().map(show).collect();
                 format!("read {}", crate::words::listed(&found))
@@ -176,20 +176,17 @@ impl Object for MultiValues {
 }
 
 fn at_clock((clock, value): &Clocked<Val>, values: &Values) -> String {
-    format!("{} at {:?}", values.show(*value), clock.0)
+    format!("{} with clock {:?}", values.show(*value), clock.0)
 }
 
 fn never_written<V, R>(
     explainer: &Explainer<'_, VersionedOp<V, R>>,
     all: &[u32],
 ) -> (String, Vec<String>) {
-    let sentences: Vec<String> = all.iter().map(|op| explainer.sentence(*op)).collect();
+    let reads = explainer.describe_all(all);
     (
-        format!(
-            "{}, and nobody wrote that.",
-            crate::words::listed(&sentences)
-        ),
-        vec!["No write in this history, finished or not, has that version.".to_owned()],
+        format!("{reads}, which includes a version that was never written."),
+        Vec::new(),
     )
 }
 
@@ -199,7 +196,11 @@ fn before_written(
     write: u32,
 ) -> (String, Vec<String>) {
     (
-        format!("{} before that was written.", explainer.sentence(read)),
+        format!(
+            "{} before {} wrote it.",
+            explainer.describe(read),
+            explainer.name(write)
+        ),
         vec![explainer.before(read, write)],
     )
 }
@@ -219,31 +220,19 @@ fn stale_version(
     let Some((_, entry)) = version(newer) else {
         return (String::new(), Vec::new());
     };
-    let [value, timestamp] = [entry.value, entry.timestamp].map(|val| explainer.show(val));
-    let has = match version(read) {
-        None => format!("{value} at {timestamp}"),
-        Some(_) => format!("{value} has the newer timestamp {timestamp}"),
+    let (found, timestamp) = (explainer.describe(read), explainer.show(entry.timestamp));
+    let summary = match late {
+        [] => format!("{found}, expected timestamp {timestamp} or newer."),
+        _ => format!("{found}, a version that was already outdated when it was written."),
     };
-    let was = match explainer.op(newer).op {
-        VersionedOp::Write(_) => "was written",
-        VersionedOp::Read(_) => "was read",
-    };
-    let and = if version(read).is_some() { " and" } else { "" };
-    let after = late.first().copied().unwrap_or(read);
-    let began = match late {
-        [] => "before the read began",
-        _ => "before that write began",
-    };
-    (
+    let mut steps = vec![explainer.did_before(newer, late.first().copied().unwrap_or(read))];
+    steps.extend(late.first().map(|write| {
         format!(
-            "{}, but {has}{and} {was} {began}.",
-            explainer.sentence(read)
-        ),
-        vec![
-            explainer.before(newer, after),
-            "The register keeps the version with the newest timestamp.".to_owned(),
-        ],
-    )
+            "{}, so that write should have been ignored.",
+            explainer.sentence(*write)
+        )
+    }));
+    (summary, steps)
 }
 
 /// Explains a read that misses an earlier version and has none that supersedes it.
@@ -257,18 +246,15 @@ fn missed(explainer: &Explainer<'_, ClockedOp>, read: u32, before: u32) -> (Stri
     let missed = missed.map_or_else(String::new, |version| at_clock(version, explainer.values()));
     (
         format!(
-            "{} and misses {missed}, which was there before.",
-            explainer.sentence(read)
+            "{}, expected {missed} or a version that supersedes it.",
+            explainer.describe(read)
         ),
-        vec![
-            explainer.before(before, read),
-            format!("Nothing that was found supersedes {missed}, so it must still be there."),
-        ],
+        vec![explainer.did_before(before, read)],
     )
 }
 
 fn unknown_function(function: &str) -> String {
-    format!("a register with versions has the functions write and read, and not `{function}`")
+    format!("unknown versioned register function `{function}` (expected write or read)")
 }
 
 pub(in crate::judge) fn pair(history: &History, value: Val) -> Option<[Val; 2]> {
@@ -282,7 +268,7 @@ pub(in crate::judge) fn stamped(history: &History, value: Val) -> Result<Stamped
     });
     found.ok_or_else(|| {
         let shown = history.values.show(value);
-        format!("a version is [value, timestamp], and this one is {shown}")
+        format!("a version must be [value, timestamp], got {shown}")
     })
 }
 
@@ -308,6 +294,6 @@ pub(in crate::judge) fn clocked(history: &History, value: Val) -> Result<Clocked
     });
     found.ok_or_else(|| {
         let shown = history.values.show(value);
-        format!("a version is [value, [number, ...]], and this one is {shown}")
+        format!("a version must be [value, [number, ...]], got {shown}")
     })
 }

@@ -2,9 +2,9 @@
 
 use std::slice::from_ref;
 
-use super::function;
 use super::growing_sets::{set_of, shown};
 use super::sets::{needs_element, parse_element_op};
+use super::{function, unwritten};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
@@ -13,7 +13,6 @@ use crate::model::{SetOp, WholeSet, WholeSetOp};
 use crate::recorded::{History, Recorded, Val, Values};
 use crate::rules::{Kind, Witness, set};
 use crate::timed::Timed;
-use crate::words::listed;
 
 /// Sets with the functions `add`, `remove`, `contains` and `read`, judged by search.
 #[derive(Debug, Clone, Copy, Default)]
@@ -64,11 +63,11 @@ impl Object for WholeSets {
         match op {
             SetOp::Add {
                 was_new: Some(false),
-            } => format!("added {value}, and it was there"),
+            } => format!("tried to add {value} but found it present"),
             SetOp::Add { .. } => format!("added {value}"),
             SetOp::Remove {
                 was_there: Some(false),
-            } => format!("found no {value} to remove"),
+            } => format!("tried to remove {value} but found it absent"),
             SetOp::Remove { .. } => format!("removed {value}"),
             SetOp::Contains(true) => format!("found {value}"),
             SetOp::Contains(false) => format!("did not find {value}"),
@@ -76,16 +75,11 @@ impl Object for WholeSets {
     }
 
     fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let sentences: Vec<String> = witness
-            .ops
-            .iter()
-            .map(|op| explainer.sentence(*op))
-            .collect();
-        if witness.kind == Kind::ThinAir {
-            return (
-                format!("{}, and nobody added that.", listed(&sentences)),
-                vec!["No add in this history, finished or not, has that value.".to_owned()],
-            );
+        let first = witness.ops.first().map(|op| explainer.describe(*op));
+        let first = first.unwrap_or_default();
+        if let (Kind::ThinAir, [read, ..]) = (witness.kind, &witness.ops[..]) {
+            let value = unwritten(self, explainer, *read);
+            return (format!("{first}, but {value} was never added."), Vec::new());
         }
         let about = witness.proof.iter().find_map(|timed| match timed.op {
             Op::To(value, _) => Some(value),
@@ -101,40 +95,19 @@ impl Object for WholeSets {
             .iter()
             .filter(has_found)
             .max_by_key(|op| explainer.op(**op).call);
-        let last = last.map(|op| explainer.sentence(*op)).unwrap_or_default();
-        let first = sentences.first().cloned().unwrap_or_default();
-        let (summary, rule) = match witness.kind {
-            Kind::SeenAfterRemoval => (
-                format!("{last}, but {value} had been removed before."),
-                format!("{value} was added once, so what removed it removed it for ever."),
-            ),
-            Kind::MissedValue => (
-                format!("{first}, but {value} was there."),
-                format!("Nothing can have removed {value} in between."),
-            ),
-            Kind::FutureRead | Kind::TakenEarly => (
-                format!("{first} before {value} was added."),
-                format!("{value} was added once."),
-            ),
-            _ => (
-                format!("{value} was removed more often than it was added."),
-                format!("{value} was added once."),
-            ),
+        let last = last.map(|op| explainer.describe(*op)).unwrap_or_default();
+        let summary = match witness.kind {
+            Kind::SeenAfterRemoval => format!("{last}, but {value} had already been removed."),
+            Kind::MissedValue => format!("{first}, but {value} was in the set."),
+            Kind::FutureRead | Kind::TakenEarly => format!("{first} before {value} was added."),
+            _ => format!("{value} was removed more times than it was added."),
         };
-        let mut by_call = witness.ops.clone();
-        by_call.sort_unstable_by_key(|op| explainer.op(*op).call);
-        let follows = |pair: &[u32]| explainer.op(pair[0]).precedes(explainer.op(pair[1]));
-        let steps: Vec<String> = match by_call.windows(2).all(follows) {
-            true => by_call
-                .windows(2)
-                .map(|pair| explainer.before(pair[0], pair[1]))
-                .collect(),
-            false => by_call
-                .iter()
-                .map(|op| format!("{}.", explainer.sentence(*op)))
-                .collect(),
-        };
-        (summary, steps.into_iter().chain([rule]).collect())
+        let mut steps = explainer.sequence(&witness.ops);
+        steps.push(match witness.kind {
+            Kind::MissedValue => format!("No operation could have removed {value} in between."),
+            _ => format!("Only one operation added {value}."),
+        });
+        (summary, steps)
     }
 
     fn reads<'a>(&self, op: &'a Op) -> &'a [Val] {

@@ -410,9 +410,7 @@ fn evidence_includes_operations_before_a_cut() {
     let found = stream.settle(builder.so_far(), &Budget::AMPLE);
     assert_eq!(
         found.map(|violation| violation.summary).as_deref(),
-        Some(
-            "Process 0 read 3 (line 161), but 4 had replaced it before: process 0 read 4 (line 159)."
-        )
+        Some("Stale read: op 161 read 3, after op 159 had read the newer value 4.")
     );
 }
 
@@ -423,11 +421,14 @@ fn without_time_the_state_at_the_cut_is_reported() {
     let violation = stream.since_cut(part, cut, builder.so_far());
     assert_eq!(
         violation.summary,
-        "The operations of this register from line 129 on fit no order together."
+        "No valid order: the operations on this register from op 129 onward cannot be linearized."
     );
     assert_eq!(
         violation.steps,
-        ["The register held 3 when line 129 was reached: everything before leaves no other state."]
+        [
+            "The earlier operations leave only one possible state: the register held 3 before op \
+             129."
+        ]
     );
     assert_eq!((violation.proof[0], violation.proof.len()), (64, 17));
 }

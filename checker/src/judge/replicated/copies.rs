@@ -81,12 +81,13 @@ impl<'a> Copies<'a> {
         if let Some(&[one, other]) = pairs.find(|pair| state(pair[0]) != state(pair[1])) {
             let [first, second] = [one, other].map(|read| {
                 let answer = self.history.values.show(self.op(read).answer);
-                format!("{} read {answer}", self.node(read))
+                let (node, read) = (self.node(read), self.history.cite(read));
+                format!("{node}'s final read ({read}) returned {answer}")
             });
-            let text = format!("The nodes do not agree in the end: {first}, and {second}.");
+            let text = format!("{first}, but {second}.");
             findings.add(|| violation("diverged", text, [one, other]));
         }
-        let doubt = "No final read was answered, so it is not known whether the nodes agree.";
+        let doubt = "No final read succeeded, so convergence could not be checked.";
         Judgement {
             noun,
             objects: 1,

@@ -32,7 +32,13 @@ pub(super) fn by_key(
     let (mut all, mut part) = (Judgement::default(), None);
     for key_ops in ByKey::of(history).groups() {
         let KeyOps::These(numbers) = key_ops else {
-            return rule(history);
+            let mut only = rule(history)?;
+            let key = history.ops.first().map_or(Val::NULL, |op| op.key);
+            let violations = only.violations.into_iter();
+            only.violations = violations
+                .map(|found| found.labeled_on(key, history))
+                .collect();
+            return Ok(only);
         };
         let part = part.get_or_insert_with(|| history.only([]));
         part.select(history, numbers);
@@ -47,7 +53,7 @@ pub(super) fn by_key(
             for op in first.ops.iter_mut().chain(&mut first.proof) {
                 *op = numbers[*op as usize];
             }
-            all.violations.push(first);
+            all.violations.push(first.labeled(history));
         }
     }
     Ok(all)

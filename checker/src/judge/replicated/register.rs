@@ -121,7 +121,9 @@ fn written(history: &History, model: ModelKind, op: &Recorded) -> Result<Version
             _ => Ok(unstamped(value)),
         },
         ("write" | "w", _) => version(history, model, op.argument),
-        (other, _) => Err(format!("a register has write and read, and not `{other}`")),
+        (other, _) => Err(format!(
+            "unknown register function `{other}` (expected write or read)"
+        )),
     }
 }
 
@@ -130,7 +132,7 @@ fn shown(history: &History, model: ModelKind, answer: Val) -> Result<Vec<Version
         return Ok(vec![version(history, model, answer)?]);
     }
     let items = history.values.items(answer);
-    let items = items.ok_or("a read answers a list of versions")?.iter();
+    let items = items.ok_or("a read must return a list of versions")?.iter();
     let found = items.map(|item| version(history, model, *item));
     let mut found = found.collect::<Result<Vec<_>, _>>()?;
     found.sort_unstable();
@@ -147,8 +149,8 @@ impl Register<'_> {
         let history = self.copies.history;
         let answer = history.values.show(self.copies.op(read).answer);
         let text = format!(
-            "A read ({}) shows {answer}, but {but}.",
-            history.place(read)
+            "{}, {but}.",
+            history.describe(read, &format!("read {answer}"))
         );
         violation(kind, text, other.into_iter().chain([read]))
     }
@@ -162,14 +164,17 @@ impl Register<'_> {
         self.of(read).iter().find_map(|version| {
             let mut covering = self.of(read).iter().filter(|other| other.covers(version));
             let (kind, what) = if !was_written(version) && !was_written(&unstamped(version.value)) {
-                ("thin-air-read", "had not been written so")
+                (
+                    "thin-air-read",
+                    "does not match any version written by then",
+                )
             } else if covering.nth(1).is_some() {
                 ("dominated-sibling", "is superseded by one of its siblings")
             } else {
                 return None;
             };
             let value = self.copies.history.values.show(version.value);
-            Some(self.wrong(kind, read, &format!("{value} {what}"), None))
+            Some(self.wrong(kind, read, &format!("but {value} {what}"), None))
         })
     }
 
@@ -178,13 +183,13 @@ impl Register<'_> {
         let copies = &self.copies;
         let shown = copies
             .read_before(read)
-            .map(|op| (op, "stale-read", "shown before"));
+            .map(|op| (op, "stale-read", "returned by"));
         let writes = match copies.finals.contains(&read) {
             true => &copies.updates[..],
             false => &[],
         };
         let writes = writes.iter().filter(|write| copies.precedes(**write, read));
-        let writes = writes.map(|op| (*op, "lost-write", "acknowledged"));
+        let writes = writes.map(|op| (*op, "lost-write", "written by"));
         shown.into_iter().chain(writes).find_map(|(op, kind, how)| {
             let is_missed = |old: &&Version| !self.of(read).iter().any(|new| new.covers(old));
             let missed = self.of(op).iter().find(is_missed)?;
@@ -192,7 +197,7 @@ impl Register<'_> {
                 copies.history.values.show(missed.value),
                 copies.history.place(op),
             );
-            let but = format!("nothing of that supersedes {value}, which was {how} ({place})");
+            let but = format!("expected {value} ({how} {place}) or a newer version");
             Some(self.wrong(kind, read, &but, Some(op)))
         })
     }

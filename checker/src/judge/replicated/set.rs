@@ -51,18 +51,23 @@ pub(in crate::judge) fn judge(
         match function(history, op) {
             "add" | "insert" => element.adds.push(*update),
             "remove" | "delete" => element.removals.push(*update),
-            _ => return Err(unsupported(op, "a replicated set has add, remove and read")),
+            _ => {
+                return Err(unsupported(
+                    op,
+                    "unknown replicated set function (expected add, remove or read)",
+                ));
+            }
         }
     }
     let (mut findings, mut shown) = (Findings::new(), BTreeMap::new());
     for read in &copies.reads {
         let op = copies.op(*read);
         let items = history.values.items(op.answer);
-        let items = items.ok_or_else(|| unsupported(op, "a read of a set answers [v, ...]"))?;
+        let items = items.ok_or_else(|| unsupported(op, "a set read must return a list"))?;
         let found: &mut BTreeSet<Val> = shown.entry(*read).or_default();
         for twice in items.iter().filter(|item| !found.insert(**item)) {
             let (node, twice) = (copies.node(*read), history.values.show(*twice));
-            let text = format!("{node} shows {twice} twice in {}.", history.cite(*read));
+            let text = format!("{} on {node} returned {twice} twice.", history.cite(*read));
             findings.add(|| violation("duplicate-element", text, [*read]));
         }
     }
@@ -112,7 +117,7 @@ impl Set<'_> {
             !element.is_some_and(|element| self.may_see(read, &element.adds))
         })?;
         let (value, place) = (self.show(*value), self.place(read));
-        let text = format!("A read ({place}) shows {value}, which had not been added.");
+        let text = format!("{place} returned {value}, which had not been added.");
         Some(violation("phantom-element", text, [read]))
     }
 
@@ -124,10 +129,10 @@ impl Set<'_> {
             element.is_some_and(|element| !self.may_see(read, &element.removals))
         })?;
         let text = format!(
-            "{} was shown ({}) and is gone ({}), but had not been removed.",
+            "{} did not return {}, although {} had returned it and no operation had removed it.",
+            self.place(read),
             self.show(*value),
-            self.place(before),
-            self.place(read)
+            self.place(before)
         );
         Some(violation("lost-element", text, [before, read]))
     }
@@ -144,9 +149,11 @@ impl Set<'_> {
             copies.precedes(*add, read) && removals.all(|removal| survives(*add, *removal))
         })?;
         let text = format!(
-            "{} lacks {} in the end, but it was added ({}) and not removed afterwards.",
-            copies.node(read),
+            "{} is missing from {}'s final read ({}), although {} added it and no later operation \
+             removed it.",
             self.show(value),
+            copies.node(read),
+            copies.history.cite(read),
             self.place(add)
         );
         Some(violation("lost-element", text, [add, read]))
@@ -169,9 +176,10 @@ impl Set<'_> {
         });
         let (add, removal) = taken.collect::<Option<Vec<_>>>()?.pop()?;
         let text = format!(
-            "{} has {} in the end, but it was removed ({}) at a node that had it, and not added \
-             again.",
+            "{}'s final read ({}) contains {}, although {} removed it. That node had seen the \
+             add, and the element was not added again.",
             copies.node(read),
+            copies.history.cite(read),
             self.show(value),
             self.place(removal)
         );

@@ -69,10 +69,10 @@ pub(super) fn judge_own<O: Object>(
     let doubt = if !undecided.is_empty() {
         let nodes = listed(&undecided);
         Some(format!(
-            "It could not be decided whether all reads of {nodes} are possible."
+            "Could not determine whether all reads on {nodes} are valid."
         ))
     } else if !views.replicas.is_final.contains(&true) {
-        Some("No final read was answered, so it is not known whether the nodes agree.".to_owned())
+        Some("No final read succeeded, so convergence could not be checked.".to_owned())
     } else {
         None
     };
@@ -154,7 +154,7 @@ impl<O: Object> Views<'_, O> {
                 .did(&part.ops[pair[at]].op, &self.history.values);
             format!("{} {did}", self.replicas.names[node])
         });
-        let text = format!("The nodes do not agree in the end: {one}, and {other}.");
+        let text = format!("in the final reads, {one}, but {other}.");
         Some(Violation {
             key: part.key,
             element: part.element,

@@ -6,12 +6,21 @@ mod small_models;
 
 use super::{Judgement, ModelKind, Settings};
 use crate::Verdict;
-use crate::recorded::read_notation;
+use crate::recorded::{History, read_notation};
 use crate::search::Budget;
 
-pub(super) fn explain(named: ModelKind, picture: &str) -> String {
-    let (history, error) = read_notation(picture);
+/// Reads a picture. Its operations share lines, so each is named by its index instead.
+fn numbered(picture: &str) -> History {
+    let (mut history, error) = read_notation(picture);
     assert_eq!(error, None);
+    for (index, op) in (0..).zip(&mut history.ops) {
+        op.call_line = index;
+    }
+    history
+}
+
+pub(super) fn explain(named: ModelKind, picture: &str) -> String {
+    let history = numbered(picture);
     let judgement = named.judge(&Settings::default(), &history, &Budget::AMPLE);
     shown(&judgement.expect("operations of this model"))
 }

@@ -5,8 +5,7 @@ use crate::judge::{FailedCas, Registers, judge};
 use crate::recorded::Val;
 
 fn judged(picture: &str) -> Judgement {
-    let (history, error) = read_notation(picture);
-    assert_eq!(error, None);
+    let history = numbered(picture);
     let registers = Registers::new(Val::NULL, FailedCas::FoundAnother);
     judge(&registers, &history, &Budget::AMPLE, true).expect("operations of a register")
 }
@@ -20,14 +19,10 @@ fn a_stale_read() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 2 -|  |- read 2 -|  |- read 1 -|
     "), @r"
-    stale-read: Process 0 read 1 (line 2), but 2 had replaced it in line 2.
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 0 wrote 2 (line 2) 
-      began.
-    - So 1 was there before 2.
-    - Process 0 wrote 2 (line 2) and was done in line 2, before process 0 read 1 (line 2) 
-      began.
-    - So 2 was there before 1.
-    - Every value is written once, so one that was replaced does not come back.
+    stale-read: Stale read: op 3 read 1, after op 1 had changed it to 2.
+    - Op 0 wrote 1 and completed before op 1 started, so 1 is older than 2.
+    - Op 1 completed before op 3 started.
+    - No operation wrote 1 again.
     ops [0, 1, 3], proof [0, 1, 3]
     ");
 }
@@ -37,11 +32,9 @@ fn a_stale_read_of_the_initial_value() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- read null -|
     "), @r"
-    stale-read: Process 0 read null (line 2), but 1 had replaced it in line 2.
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 0 read null (line 2) 
-      began.
-    - So 1 was there before null.
-    - But null was there before anything was written.
+    stale-read: Stale read: op 1 read null, after op 0 had changed it to 1.
+    - Op 0 completed before op 1 started.
+    - The initial value is null, and no operation wrote it again.
     ops [0, 1], proof [0, 1]
     ");
 }
@@ -52,25 +45,19 @@ fn a_stale_read_is_reported_and_not_the_correct_one_after_it() {
         0: |- write 1 -|  |- write 2 -|
         1:                               |- read 1 -|  |- read 2 -|
     "), @r"
-    stale-read: Process 1 read 1 (line 3), but 2 had replaced it in line 2.
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 0 wrote 2 (line 2) 
-      began.
-    - So 1 was there before 2.
-    - Process 0 wrote 2 (line 2) and was done in line 2, before process 1 read 1 (line 3) 
-      began.
-    - So 2 was there before 1.
-    - Every value is written once, so one that was replaced does not come back.
+    stale-read: Stale read: op 2 read 1, after op 1 had changed it to 2.
+    - Op 0 wrote 1 and completed before op 1 started, so 1 is older than 2.
+    - Op 1 completed before op 2 started.
+    - No operation wrote 1 again.
     ops [0, 1, 2], proof [0, 1, 2]
     ");
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|
         1:                 |- read null -|  |- read 1 -|
     "), @r"
-    stale-read: Process 1 read null (line 3), but 1 had replaced it in line 2.
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 1 read null (line 3) 
-      began.
-    - So 1 was there before null.
-    - But null was there before anything was written.
+    stale-read: Stale read: op 1 read null, after op 0 had changed it to 1.
+    - Op 0 completed before op 1 started.
+    - The initial value is null, and no operation wrote it again.
     ops [0, 1], proof [0, 1]
     ");
 }
@@ -81,15 +68,10 @@ fn a_stale_read_after_a_read_of_a_pending_write() {
         0: |- write 1 -|  |------------- write 2 --------------|
         1:                  |- read 2 -|  |- read 1 -|  |- read 1 -|
     "), @r"
-    stale-read: Process 1 read 1 (line 3), but 2 had replaced it before: process 1 read 2 
-      (line 3).
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 1 read 2 (line 3) 
-      began.
-    - So 1 was there before 2.
-    - Process 1 read 2 (line 3) and was done in line 3, before process 1 read 1 (line 3) 
-      began.
-    - So 2 was there before 1.
-    - Every value is written once, so one that was replaced does not come back.
+    stale-read: Stale read: op 3 read 1, after op 2 had read the newer value 2.
+    - Op 0 wrote 1 and completed before op 2 started, so 1 is older than 2.
+    - Op 2 completed before op 3 started.
+    - No operation wrote 1 again.
     ops [0, 2, 3], proof [0, 1, 2, 3]
     ");
 }
@@ -99,14 +81,10 @@ fn a_compare_and_set_of_a_stale_value() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 2 -|  |- cas [1,3] -|  |- read 3 -|
     "), @r"
-    stale-read: Process 0 changed 1 to 3 (line 2), but 2 had replaced 1 in line 2.
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 0 wrote 2 (line 2) 
-      began.
-    - So 1 was there before 2.
-    - Process 0 wrote 2 (line 2) and was done in line 2, before process 0 changed 1 to 3 
-      (line 2) began.
-    - So 2 was there before 1.
-    - Every value is written once, so one that was replaced does not come back.
+    stale-read: Stale read: op 2 changed 1 to 3, after op 1 had changed the value to 2.
+    - Op 0 wrote 1 and completed before op 1 started, so 1 is older than 2.
+    - Op 1 completed before op 2 started.
+    - No operation wrote 1 again.
     ops [0, 1, 2], proof [0, 1, 2]
     ");
 }
@@ -116,9 +94,8 @@ fn a_future_read_of_a_repeated_value() {
     insta::assert_snapshot!(explain_register("
         0: |- write 3 -|  |- read 1 -|  |- write 1 -|  |- write 1 -|
     "), @r"
-    future-read: Process 0 read 1 (line 2) before that was written.
-    - The first to write it: process 0 wrote 1 (line 2).
-    - That began in line 2, but the read had returned by then.
+    future-read: Future read: op 1 read 1, but 1 had not been written yet.
+    - The first write of that value is op 2, which started after op 1 completed.
     ops [1, 2], proof [1, 2]
     ");
 }
@@ -126,9 +103,8 @@ fn a_future_read_of_a_repeated_value() {
 #[test]
 fn a_thin_air_read() {
     insta::assert_snapshot!(explain_register("0: |- write 1 -|  |- read 7 -|"), @r"
-    thin-air-read: Process 0 read 7 (line 1): nobody wrote that value.
-    - Before anything was written there was null, and no write in this history, finished or 
-      not, wrote what was found.
+    thin-air-read: Unexpected value: op 1 read 7, but no operation wrote 7.
+    - The initial value is null.
     ops [1], proof [1]
     ");
 }
@@ -136,9 +112,8 @@ fn a_thin_air_read() {
 #[test]
 fn a_future_read() {
     insta::assert_snapshot!(explain_register("0: |- read 1 -|  |- write 1 -|"), @r"
-    future-read: Process 0 read 1 (line 1) before that was written.
-    - The first to write it: process 0 wrote 1 (line 1).
-    - That began in line 1, but the read had returned by then.
+    future-read: Future read: op 0 read 1, but 1 had not been written yet.
+    - The first write of that value is op 1, which started after op 0 completed.
     ops [0, 1], proof [0, 1]
     ");
 }
@@ -149,10 +124,9 @@ fn a_double_compare_and_set() {
         0: |- write 1 -|  |- cas [1,2] -|
         1:                  |- cas [1,3] -|
     "), @r"
-    double-cas: Two compare-and-sets found the same value, which was there once: process 1 
-      changed 1 to 3 (line 3) and process 0 changed 1 to 2 (line 2).
-    - Every value is written once in this history.
-    - The first of both replaced the value, so the second cannot have found it.
+    double-cas: Conflicting compare-and-sets: op 2 changed 1 to 3 and op 1 changed 1 to 2, 
+      but only one of them can succeed.
+    - The register held 1 only once, because no value is written twice.
     ops [1, 2], proof [0, 1, 2]
     ");
 }
@@ -162,11 +136,9 @@ fn a_stale_read_after_a_compare_and_set() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- cas [1,2] -|  |- read 1 -|
     "), @r"
-    stale-read: Process 0 read 1 (line 2), but the cas in line 2 had replaced it by 2.
-    - Process 0 changed 1 to 2 (line 2) and was done in line 2, before process 0 read 1 
-      (line 2) began.
-    - 2 was made of 1 by compare-and-set, and every value is written once: 1 was there 
-      before 2, and did not come back.
+    stale-read: Stale read: op 2 read 1, after op 1 had changed it to 2.
+    - Op 1 completed before op 2 started.
+    - One or more compare-and-sets changed 1 to 2, and no value is written twice.
     ops [1, 2], proof [0, 1, 2]
     ");
 }
@@ -177,13 +149,10 @@ fn a_stale_read_of_a_repeated_value() {
         0: |- write 1 -|  |- write 2 -|  |- write 1 -|  |- read 2 -|
         1:                           |- write 3 -|
     "), @r"
-    stale-read: Process 0 read 2 (line 2), but 1 had replaced it in line 2.
-    - Process 0 wrote 2 (line 2) and was done in line 2, before process 0 wrote 1 (line 2) 
-      began.
-    - Nobody else wrote 2.
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 0 read 2 (line 2) 
-      began.
-    - So 1 was there in between, and nobody wrote 2 after that.
+    stale-read: Stale read: op 4 read 2, after op 3 had changed it to 1.
+    - Op 1 wrote 2 and completed before op 3 started.
+    - Op 3 completed before op 4 started.
+    - No operation wrote 2 again.
     ops [1, 3, 4], proof [1, 3, 4]
     ");
 }
@@ -193,12 +162,10 @@ fn a_stale_read_of_the_initial_value_with_repeated_writes() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 1 -|  |- read null -|
     "), @r"
-    stale-read: Process 0 read null (line 2), but 1 had replaced it in line 2.
-    - The null from the beginning was there before anything was written.
-    - Nobody else wrote null.
-    - Process 0 wrote 1 (line 2) and was done in line 2, before process 0 read null (line 2) 
-      began.
-    - So 1 was there in between, and nobody wrote null after that.
+    stale-read: Stale read: op 2 read null, after op 1 had changed it to 1.
+    - Op 1 completed before op 2 started.
+    - The initial value is null.
+    - No operation wrote null again.
     ops [1, 2], proof [1, 2]
     ");
 }
@@ -210,10 +177,9 @@ fn repeated_values_are_searched() {
         1:          |--------------- write 1 ----------------------------------|
         2:          |--------------- write 2 ----------------------------------|
     "), @r"
-    no-order: Process 0 read 1 (line 2): that fits no order of the operations.
-    - Before everything the register held null.
-    - All orders of these 5 operations were tried that keep what was done before another one 
-      began: none gives these answers.
+    no-order: No valid order: op 6 read 1, which no ordering of the operations can explain.
+    - No valid ordering of these 5 operations is consistent with real time.
+    - Initially, the register held null.
     ops [6], proof [1, 2, 4, 5, 6]
     ");
 }
@@ -247,17 +213,17 @@ fn operations_of_other_objects_are_refused() {
         judge(&registers, &history, &Budget::AMPLE, false).expect_err("no operation of a register");
     assert_eq!(
         error.to_string(),
-        "line 1: a register has the functions read, write and cas, and not `enqueue`"
+        "line 1: unknown register function `enqueue` (expected read, write or cas)"
     );
 }
 
 #[test]
 fn an_aborted_read() {
     insta::assert_snapshot!(explain(ModelKind::CasRegister, "0: |- write 1 -x  |- read 1 -|"), @r"
-    aborted-read: Process 0 read 1 (line 1), which comes from an operation that failed.
-    - Process 0 wrote 1 (line 1).
-    - In line 1 it was told that this failed: it did not happen, and must not be seen. If it 
-      may have happened, the answer has to be `info`.
+    aborted-read: Aborted read: op 1 read 1, but that result depends on a failed operation 
+      (op 0, which wrote 1).
+    - A failed operation must have no effect. If op 0 may have taken effect, it must be 
+      reported as indeterminate (`info`).
     ops [0, 1], proof [0, 1]
     ");
 }
@@ -269,11 +235,9 @@ fn earlier_operations_are_not_part_of_the_proof() {
         1:      |- write 3 -|    |- read 3 -|          |------------ write 1 ------------|
         2:                                             |------------ write 2 ------------|
     "), @r"
-    no-order: Process 0 read 1 (line 2): that fits no order of the operations.
-    - What happened before line 2 does not matter: the register may have been in any state 
-      then.
-    - All orders of these 6 operations were tried that keep what was done before another one 
-      began: none gives these answers.
+    no-order: No valid order: op 9 read 1, which no ordering of the operations can explain.
+    - No valid ordering of these 6 operations is consistent with real time.
+    - This holds regardless of the register's state before op 4.
     ops [9], proof [4, 5, 6, 7, 8, 9]
     ");
 }
@@ -284,10 +248,10 @@ fn a_compare_and_set_without_a_linearization_point() {
         0: |- write 1 -|  |- cas [1,2] -|  |- cas [1,3] -|  |- cas [1,4] -|
         1:           |--------------------- write 1 ---------------------|
     "), @r"
-    no-order: Process 0 changed 1 to 4 (line 2): that fits no order of the operations.
-    - Before everything the register held null.
-    - All orders of these 4 operations were tried that keep what was done before another one 
-      began: none gives these answers.
+    no-order: No valid order: op 4 changed 1 to 4, which no ordering of the operations can 
+      explain.
+    - No valid ordering of these 4 operations is consistent with real time.
+    - Initially, the register held null.
     ops [4], proof [1, 2, 3, 4]
     ");
 }

@@ -66,6 +66,7 @@ impl<'a> Scan<'a> {
         if !kind.is_forbidden(self.level) {
             return;
         }
+        let history = self.all.history;
         self.found.entry(kind).or_default().add(|| {
             let mut ops = ops.to_vec();
             ops.sort_unstable();
@@ -79,16 +80,18 @@ impl<'a> Scan<'a> {
                 proof: ops.clone(),
                 ops,
             }
+            .labeled(history)
         });
     }
 
-    /// The same for a read and further transactions; `but` completes "... read 1 from key 2, but".
+    /// The same for a read and further transactions; `but` completes "op 7 read 1, but".
     fn accuse(&mut self, kind: Kind, read: Read, others: &[u32], but: impl FnOnce() -> String) {
         let (all, ops) = (self.all, [others, &[read.op]].concat());
         self.report(kind, read.key, &ops, || {
-            let (line, value, key) = (all.line(read.op), all.show(read.value), all.show(read.key));
             format!(
-                "The transaction in line {line} read {value} from key {key}, but {}.",
+                "{} read {}, but {}.",
+                all.name(read.op),
+                all.show(read.value),
                 but()
             )
         });
@@ -100,10 +103,10 @@ impl<'a> Scan<'a> {
             let recorded = &all.history.ops[op as usize];
             return self.report(Kind::Altered, Val::NULL, &[op], || {
                 format!(
-                    "The transaction {} in line {} was answered with {}. An answer repeats all \
-                     micro-operations in their order, and fills in only the values of reads.",
+                    "{} requested {}, but the response was {}. A response must repeat all \
+                     micro-operations in order, unchanged except for the values that were read.",
+                    all.name(op),
                     all.show(recorded.argument),
-                    recorded.call_line,
                     all.show(recorded.answer)
                 )
             });
@@ -130,7 +133,7 @@ impl<'a> Scan<'a> {
                 value: *value,
             };
             let Some(elements) = all.elements(value) else {
-                self.accuse(Kind::ThinAir, read, &[], || "that is no list".to_owned());
+                self.accuse(Kind::ThinAir, read, &[], || "that is not a list".to_owned());
                 continue;
             };
             self.origins(read, elements);
@@ -151,24 +154,19 @@ impl<'a> Scan<'a> {
                 continue;
             };
             let [writer, reader] = [op, read.op].map(|op| &all.history.ops[op as usize]);
-            let by = |how: &str| format!("{} was written in line {}, {how}", shown(), all.line(op));
+            let by = |how: &str| format!("{} was written by {}{how}", shown(), all.name(op));
             if std::mem::replace(&mut self.last_read_by[position], read.position) == read.position {
-                self.accuse(Kind::Duplicate, read, &[op], || by("and only once"));
+                self.accuse(Kind::Duplicate, read, &[op], || by(" only once"));
             } else if writer.call > reader.ret {
-                self.accuse(Kind::Future, read, &[op], || by("which began later"));
+                self.accuse(Kind::Future, read, &[op], || by(", which started later"));
             } else if op == read.op && position > read.position {
-                let but = || format!("it writes {} only after that read", shown());
+                let but = || format!("it did not write {} until after that read", shown());
                 self.accuse(Kind::OwnFuture, read, &[], but);
             } else if writer.end == EventKind::Fail {
-                self.accuse(Kind::Aborted, read, &[op], || by("which failed (G1a)"));
+                self.accuse(Kind::Aborted, read, &[op], || by(", which failed (G1a)"));
                 aborted = Some(op);
             } else if let Some(failed) = aborted.take_if(|_| writer.end == EventKind::Ok) {
-                let how = || {
-                    format!(
-                        "on top of what line {} wrote, which failed",
-                        all.line(failed)
-                    )
-                };
+                let how = || format!(" on top of a write by {}, which failed", all.name(failed));
                 self.accuse(Kind::DirtyUpdate, read, &[failed, op], || by(&how()));
             }
         }
@@ -186,14 +184,20 @@ impl<'a> Scan<'a> {
         if !fits_writes {
             self.accuse(Kind::Internal, read, &[], || {
                 let own: Vec<String> = since.iter().map(|value| all.show(*value)).collect();
-                format!("it had just written {} there itself", crate::listed(&own))
+                format!(
+                    "the same transaction had just written {}",
+                    crate::listed(&own)
+                )
             });
         } else if let (Some((earlier, before, _)), Some(rest)) = (own.read, rest)
             && rest != before
         {
             self.accuse(Kind::Internal, read, &[], || {
                 let earlier = all.show(earlier.value);
-                format!("it had read {earlier} there before, and the change is not its own")
+                format!(
+                    "the same transaction had previously read {earlier}, and its own writes do not \
+                     explain the change"
+                )
             });
         }
     }
@@ -210,9 +214,9 @@ impl<'a> Scan<'a> {
         {
             self.accuse(Kind::Intermediate, read, &[write.op], || {
                 format!(
-                    "the transaction in line {} wrote to that key again after {}: it was seen half \
-                     done (G1b)",
-                    all.line(write.op),
+                    "{} wrote to that key again after writing {}, so this state was never \
+                     committed (G1b)",
+                    all.name(write.op),
                     all.show(*last)
                 )
             });
@@ -234,9 +238,9 @@ impl<'a> Scan<'a> {
         } else if !longest.starts_with(list) {
             self.accuse(Kind::IncompatibleOrder, read, &[other.op], || {
                 format!(
-                    "that in line {} read {}. A list only grows at its end, so one must begin with \
-                     the other",
-                    all.line(other.op),
+                    "{} read {}. Lists are append-only, so one result must be a prefix of the \
+                     other",
+                    all.name(other.op),
                     all.show(other.value)
                 )
             });
@@ -250,9 +254,9 @@ impl<'a> Scan<'a> {
         if first != read.op {
             self.accuse(Kind::LostUpdate, read, &[first], || {
                 format!(
-                    "so did that in line {}, and both then wrote to the key and were committed. \
-                     One of them has not seen the other's write",
-                    all.line(first)
+                    "{} read the same value, and both then wrote to the key and committed. One of \
+                     them missed the other's write",
+                    all.name(first)
                 )
             });
         }

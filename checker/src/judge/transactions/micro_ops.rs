@@ -106,7 +106,8 @@ impl<'a> Transactions<'a> {
     fn take_request(&mut self, request: Val) -> Result<(), String> {
         let asked = self.micro_ops(request).ok_or_else(|| {
             format!(
-                "a transaction is a list of [\"{}\", key, value] and [\"r\", key, null], not {}",
+                "a transaction must be a list of [\"{}\", key, value] and [\"r\", key, null], got \
+                 {}",
                 self.write_function(),
                 self.history.values.show(request)
             )
@@ -132,8 +133,8 @@ impl<'a> Transactions<'a> {
             if before.is_some() || micro_op.value == Val::NULL {
                 let [key, value] = [micro_op.key, micro_op.value].map(|it| self.show(it));
                 return Err(format!(
-                    "key {key} has had {value} before; transactions are judged by values that are \
-                     written once"
+                    "key {key} has already held {value}, but checking transactions requires \
+                     unique values per key"
                 ));
             }
         }
@@ -149,9 +150,9 @@ impl<'a> Transactions<'a> {
         is_echoed.then(|| asked.copy_from_slice(&answered))
     }
 
-    /// The line in which a transaction is invoked.
-    pub(super) fn line(&self, op: u32) -> u32 {
-        self.history.ops[op as usize].call_line
+    /// Returns the name of a transaction: `op 7`.
+    pub(super) fn name(&self, op: u32) -> String {
+        self.history.cite(op)
     }
 
     pub(super) fn show(&self, value: Val) -> String {

@@ -18,6 +18,7 @@ use super::online::Feed;
 use super::outcome::{Judgement, UnsupportedOp, Violation};
 use crate::recorded::History;
 use crate::search::Budget;
+use crate::words::counted;
 use crate::{EventKind, Isolation, Level};
 use micro_ops::Transactions;
 
@@ -31,8 +32,9 @@ pub(super) fn judge(
     let committed = history.ops.iter().filter(|op| op.end == EventKind::Ok);
     let judged = committed.count();
     let doubt = format!(
-        "No direct anomaly in {judged} transactions. Whether they are {} depends on cycles among \
-         them, which Splitbrain does not look for yet.",
+        "No anomalies were found in {}. Verifying {} also requires a search for dependency cycles, \
+         which Splitbrain does not support yet.",
+        counted(judged, "transaction"),
         level.word()
     );
     Ok(Judgement {

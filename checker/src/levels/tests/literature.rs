@@ -209,25 +209,22 @@ fn a_witness_reads_as_sentences() {
     };
     let name = |op: u32| {
         let op = &ops[op as usize];
-        let key = ["x", "y"][op.key as usize];
+        let (key, session) = (["x", "y"][op.key as usize], op.session);
         match op.timed.op {
-            Access::Read(value) => format!("process {} read {value} of {key}", op.session),
-            _ => format!("process {} wrote {key}", op.session),
+            Access::Read(value) => format!("r{session}({key}, {value})"),
+            _ => format!("w{session}({key})"),
         }
     };
-    let sentences: Vec<String> = witness
-        .steps
-        .iter()
-        .map(|step| step.sentence(name))
-        .collect();
+    let describe = |op: u32| format!("{} ran", name(op));
+    let steps = witness.steps.iter();
+    let sentences: Vec<String> = steps.map(|step| step.sentence(name, describe)).collect();
     let expected = [
-        "process 0 wrote x, and process 1 read 1 of x, which is that value.",
-        "process 1 read 1 of x, and then, in the same session, process 1 wrote y.",
-        "process 1 wrote y, and process 2 read 2 of y, which is that value.",
-        "process 2 read 2 of y, and then, in the same session, process 2 read 0 of x.",
-        "process 2 read 0 of x, the initial value.",
-        "process 2 read 0 of x, though it came after this, whose value or a newer one was due: \
-         process 0 wrote x.",
+        "w0(x) ran, and r1(x, 1) observed that write.",
+        "r1(x, 1) ran, and then w1(y) ran in the same session.",
+        "w1(y) ran, and r2(y, 2) observed that write.",
+        "r2(y, 2) ran, and then r2(x, 0) ran in the same session.",
+        "r2(x, 0) observed the initial value.",
+        "r2(x, 0) ran, although it comes after a newer write (w0(x) ran).",
     ];
     assert_eq!(sentences, expected);
 }

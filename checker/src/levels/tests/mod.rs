@@ -127,7 +127,8 @@ fn a_witness_breaks_the_level_by_itself() {
             );
             assert_eq!(plain.holds(level), Some(false), "{told}");
             for step in &witness.steps {
-                let sentence = step.sentence(|op| format!("<{op}>"));
+                let name = |op: u32| format!("<{op}>");
+                let sentence = step.sentence(name, name);
                 assert!(
                     sentence.ends_with('.') && !sentence.contains("  "),
                     "{sentence}"

@@ -21,15 +21,15 @@ use crate::cli::store::directory;
 /// `splitbrain merge`.
 #[derive(Debug, Args)]
 pub(crate) struct MergeArgs {
-    /// The directories of shards or of earlier merges, in any order.
+    /// Directories of shards or earlier merges, in any order.
     #[arg(required = true, value_name = "DIR")]
     shards: Vec<PathBuf>,
 
-    /// Write here instead of below runs/.
+    /// Write the results to DIR instead of under runs/.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
 
@@ -83,8 +83,8 @@ pub(in crate::cli) fn merge(args: &MergeArgs, output: &Output) -> Result<Exit, F
 
 fn another_plan(dir: &Path, than: &str) -> Failure {
     let error = format!(
-        "{} has another plan than {than}: the file, a program, the seed, a limit or the version of \
-         Splitbrain differs. Nothing was changed.",
+        "{} has a different plan from {than}: the campaign file, a program, the seed, a limit or \
+         the Splitbrain version differs. No files were changed.",
         dir.display()
     );
     Failure::new(Exit::BadData, error)
@@ -115,7 +115,7 @@ pub(super) fn earlier_records(dir: CampaignDir<'_>, own: &Manifest) -> Result<Re
     let refused = |what: String| {
         Err(Failure::new(
             Exit::CannotCreate,
-            format!("{} {what}: choose another --out", dir.0.display()),
+            format!("{} {what}. Choose another --out.", dir.0.display()),
         ))
     };
     if !dir.0.join(MANIFEST).exists() {
@@ -130,7 +130,7 @@ pub(super) fn earlier_records(dir: CampaignDir<'_>, own: &Manifest) -> Result<Re
                 manifest: own.clone(),
                 runs: BTreeMap::new(),
             }),
-            false => refused("is not empty, and no campaign".to_owned()),
+            false => refused("is not empty and does not contain a campaign".to_owned()),
         };
     }
     match dir.read()? {
@@ -138,7 +138,7 @@ pub(super) fn earlier_records(dir: CampaignDir<'_>, own: &Manifest) -> Result<Re
             Err(another_plan(dir.0, "this campaign").and("Choose another --out."))
         }
         found if found.manifest.shard != own.shard => {
-            refused(format!("has shard {}", found.manifest.shard))
+            refused(format!("already contains shard {}", found.manifest.shard))
         }
         found => Ok(found),
     }

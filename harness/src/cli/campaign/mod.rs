@@ -18,7 +18,7 @@ use super::Failure;
 use super::args::{Format, Time};
 use super::interrupt::Interrupts;
 use super::limit_flags::LimitFlags;
-use super::output::Output;
+use super::output::{Output, counted};
 use super::progress::Tally;
 use super::report_flags::ReportFlags;
 use super::strictness::Strictness;
@@ -30,34 +30,40 @@ use plan::Planned;
 /// `splitbrain campaign`.
 #[derive(Debug, Args)]
 pub(crate) struct CampaignArgs {
-    /// The campaign's file.
+    /// The campaign file (TOML).
     file: PathBuf,
 
-    /// Print the plan, and run nothing.
+    /// List the planned runs without running them.
     #[arg(long)]
     dry_run: bool,
 
-    /// How many runs at a time; by default one for each processor.
+    /// Number of parallel runs [default: one per CPU]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     jobs: Option<u16>,
 
-    /// Run one part, such as 2/8, for `merge`; `auto` takes it from the variables of a scheduler.
+    /// Run one shard, such as 2/8.
+    ///
+    /// `auto` reads the shard from the environment variables of a CI system or job scheduler.
+    /// Combine the shards with `merge`.
     #[arg(long, value_name = "I/N")]
     shard: Option<String>,
 
-    /// The first seed: a number, 0x..., or a git hash. All shards need the same.
+    /// First seed (decimal, hex or a git hash). All shards must use the same seed.
     #[arg(long, default_value = "1")]
     seed: Seed,
 
-    /// Write here instead of below runs/. What is there of the same plan is not run again.
+    /// Write the results to DIR instead of under runs/.
+    ///
+    /// If DIR contains an unfinished campaign with the same plan, that campaign is resumed.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
 
-    /// Which clock runs have.
-    #[arg(long, value_enum, default_value_t = Time::Auto)]
+    /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
+    /// time if it is available.
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = Time::Auto)]
     time: Time,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
 
@@ -80,7 +86,7 @@ pub(super) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, Failure>
             });
             let (shard, source) = found.map_err(|why| {
                 Failure::usage(format!(
-                    "--shard auto: {why}. Name the shard, as in --shard 2/8"
+                    "--shard auto: {why}. Specify the shard, such as --shard 2/8"
                 ))
             })?;
             output.say(&source);
@@ -110,9 +116,9 @@ pub(super) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, Failure>
     let mut records = earlier_records(dir, &manifest)?;
     if !records.runs.is_empty() {
         output.say(&format!(
-            "Going on with {}: {} runs are done.",
+            "Resuming {} ({} already completed).",
             path.display(),
-            records.runs.len()
+            counted(records.runs.len(), "run")
         ));
     }
     dir.write(&records)?;
@@ -197,11 +203,12 @@ async fn work(
             tally.elapsed().saturating_sub(begun).as_millis() as u64,
         );
         let own = &manifest.cells[cell];
-        let name = format!("{}, {}, seed {seed}", own.program, own.label());
+        let shown = results::seed::display(&seed);
+        let name = format!("{}, {}, seed {shown}", own.program, own.label());
         match result {
             // Without a record it is done again when the campaign is resumed.
             Err(_) if interrupts.exit().is_some() => {}
-            Err(why) => tally.say(&format!("{name} was not done: {why}")),
+            Err(why) => tally.say(&format!("Could not run {name}: {why}")),
             Ok(ended) => {
                 let record = RunRecord {
                     cell,
@@ -214,14 +221,8 @@ async fn work(
                 dir.append(&record)?;
                 args.reports
                     .event("run", &serde_json::json!({"cell": own, "run": record}))?;
-                tally.count(
-                    &name,
-                    if own.control.is_some() {
-                        Verdict::Valid
-                    } else {
-                        record.verdict
-                    },
-                );
+                let verdict = own.control.map_or(record.verdict, |_| Verdict::Valid);
+                tally.count(&name, verdict);
                 records.add(record);
             }
         }

@@ -13,7 +13,7 @@ use workloads::random::Seed;
 
 use crate::cli::args::Format;
 use crate::cli::limit_flags::LimitFlags;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, counted};
 use crate::cli::worker::{Job, RunTask, Task};
 use crate::cli::{Failure, workload};
 use crate::run::Clock;
@@ -40,8 +40,7 @@ impl Planned {
             .map_err(|error| Failure::new(Exit::NoInput, format!("{name}: {error}")))?;
         let base = std::path::absolute(file)?.with_file_name("");
         let find = |name: &str| workload::find(&base, name).map_err(|failure| failure.message);
-        let broken =
-            |errors| Failure::new(Exit::Config, format!("{name} is no campaign:\n\n{errors}"));
+        let broken = |errors| Failure::invalid_file("campaign", &name.to_string(), &errors);
         let campaign = Campaign::parse(&text, seed, &find).map_err(broken)?;
         Ok(Self {
             campaign,
@@ -142,6 +141,7 @@ impl Planned {
         let job = Job {
             dir: dir.run(&run.id),
             seed: run.seed,
+            given_seed: results::seed::given(),
             clock: self.clock,
             limits: self.limits.clone(),
             task: Task::Run(Box::new(task)),
@@ -186,7 +186,7 @@ impl Planned {
                 .map(|fault| format!(" {fault}"))
                 .collect();
             let role = if cell.control.is_some() {
-                " (control)"
+                " (self-check)"
             } else {
                 ""
             };
@@ -195,16 +195,16 @@ impl Planned {
                 run.id,
                 cell.program,
                 cell.label(),
-                run.seed
+                results::seed::display(&run.seed)
             )
         });
         let lines: Vec<String> = lines.collect();
         let more = if manifest.is_timed {
-            ", and further seeds while there is time"
+            ", plus more seeds until the time limit"
         } else {
             ""
         };
-        output.say(&format!("{} runs{more}", lines.len()));
+        output.say(&format!("{} planned{more}", counted(lines.len(), "run")));
         Ok(lines.concat())
     }
 }

@@ -11,58 +11,63 @@ use crate::cli::model_name::ModelName;
 /// `splitbrain check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// The history, in JSON Lines or in Jepsen's EDN; `-` is stdin. The directory of a run is
-    /// judged again by all checks of its workload.
+    /// A history in JSON Lines or Jepsen EDN (`-` for stdin), or a run directory.
+    ///
+    /// A run directory is rechecked with all of its workload's checks.
     pub(super) file: PathBuf,
 
-    /// What the history is about; the directory of a run says it itself.
-    #[arg(long, value_enum)]
+    /// Data type to check the history against (see `splitbrain list models`).
+    ///
+    /// Not needed for a run directory.
+    #[arg(long, value_enum, hide_possible_values = true)]
     pub(super) model: Option<ModelName>,
 
-    /// Ask for this level of consistency. Without it the question is whether the history is
-    /// linearizable, and if it is not, which weaker levels hold.
-    #[arg(long, value_enum)]
+    /// Consistency level to check [default: linearizable]
+    ///
+    /// If you omit this option and a register history is not linearizable, the report shows which
+    /// weaker levels hold. See `splitbrain list models` for the levels that each model supports.
+    #[arg(long, value_enum, hide_possible_values = true)]
     pub(super) level: Option<LevelName>,
 
-    /// Values are [key, value], as Jepsen's `independent` writes them: many objects in one history.
+    /// Read values as Jepsen's independent [key, value] pairs.
     #[arg(long)]
     pub(super) independent: bool,
 
-    /// What a register holds before anything is written, as JSON.
+    /// Initial value of each register, as JSON.
     #[arg(long, value_name = "VALUE", default_value = "null")]
     pub(super) initial: String,
 
-    /// A cas that ended with `fail` found another value than it compared with. Without this it did
-    /// nothing, for whatever reason.
+    /// Assume that a cas fails only if the register does not hold the expected value. By default, a
+    /// failed cas means only that the register was not changed.
     #[arg(long)]
     pub(super) failed_cas_found_another: bool,
 
-    /// Judge while the history comes, and stop at the first violation: for pipes that do not end.
+    /// Check the history as it streams in, and stop at the first violation. This is useful when
+    /// reading from a pipe that stays open.
     #[arg(long, conflicts_with_all = ["independent", "level"])]
     pub(super) stop_on_violation: bool,
 
-    /// How many can hold a semaphore at once.
+    /// Number of permits in a semaphore.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(super) permits: u32,
 
-    /// Stop after this many seconds; what is not decided by then is unknown.
+    /// Report UNKNOWN if the search has not finished after S seconds.
     #[arg(long, value_name = "S")]
     pub(super) timeout: Option<u64>,
 
-    /// Use at most so much memory for a search, in megabytes.
+    /// Memory limit for the search, in megabytes.
     #[arg(long, value_name = "MB", default_value_t = 1024)]
     pub(super) memory: usize,
 
-    /// Write a page for a browser as well, with a drawing of what is wrong.
+    /// Write an HTML report that visualizes the violation.
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
 
-    /// Write a linearization of each object that has one: the lines in which operations begin, in
-    /// the order in which they took effect.
+    /// Write a valid operation order for each linearizable object, as a list of op numbers.
     #[arg(long, value_name = "FILE")]
     pub(super) order: Option<PathBuf>,
 
-    /// What to print on stdout.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 }

@@ -115,7 +115,7 @@ fn initial_value_hint(
     (is_unwritten && !history.ops().iter().any(is_earlier_update)).then(|| {
         let value = history.values.whole(read.answer);
         let flag = crate::run::quoted(&value);
-        format!("If the register starts with {value}, pass `--initial {flag}`.")
+        format!("If the register's initial value is {value}, pass `--initial {flag}`.")
     })
 }
 

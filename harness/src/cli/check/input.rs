@@ -31,7 +31,7 @@ pub(super) fn open(file: &Path) -> Result<Box<dyn Read + Send>, Failure> {
         let path = file.to_owned();
         std::thread::spawn(move || sender.send(File::open(path)));
         opened.recv_timeout(PATIENCE).map_err(|_| {
-            let why = format!("nothing writes to this pipe, {} s long", PATIENCE.as_secs());
+            let why = format!("no writer opened this pipe within {} s", PATIENCE.as_secs());
             unreadable(file, why)
         })?
     } else {

@@ -25,7 +25,7 @@ fn row(level: &LevelResult) -> LevelRow {
             None => Verdict::Unknown,
         },
         why: why
-            .or_else(|| Some(format!("not decided: {}", level.unknown.as_ref()?)))
+            .or_else(|| Some(format!("undecided: {}", level.unknown.as_ref()?)))
             .unwrap_or_default(),
         steps: violation.map_or_else(Vec::new, |violation| violation.steps.clone()),
     }

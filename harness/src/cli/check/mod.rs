@@ -35,7 +35,7 @@ pub(super) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, Failure> {
         None => {
             let models = ModelKind::ALL.map(ModelKind::word).join(", ");
             Err(Failure::usage(format!(
-                "--model is missing: it says what the history is about ({models})"
+                "--model is required to check a history file. Available models: {models}"
             )))
         }
     }
@@ -45,8 +45,8 @@ pub(super) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, Failure> {
 fn judge_run(args: &CheckArgs, output: &Output) -> Result<Exit, Failure> {
     let recorded = Recorded::open(&args.file)?;
     let Some(verdict) = &recorded.verdict else {
-        let why = "the run has no verdict.json, because it was killed before its end. Judge what \
-                   was recorded with `--model`";
+        let why = "the run has no verdict.json, so it may not have finished. Pass `--model` to \
+                   check the recorded history";
         return Err(bad_data(args, why));
     };
     let verdict = recheck(&recorded, verdict)?;
@@ -78,7 +78,7 @@ fn judge_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exi
     };
     let mut document = document(args, model, &history, &judgement);
     if is_stopped {
-        document.summary += " Reading stopped there: what came later was not judged.";
+        document.summary += " Checking stopped at the first violation.";
     }
     if let Some(report) = &judgement.levels {
         levels::add(&mut document, report);
@@ -182,7 +182,10 @@ fn recorded(
         end = Some(End::new(error.line, &error));
     }
     if history.ops().is_empty() {
-        let why = end.map_or_else(|| "it holds no operation".to_owned(), |end| end.why);
+        let why = end.map_or_else(
+            || "the history contains no operations".to_owned(),
+            |end| end.why,
+        );
         return Err(bad_data(args, why));
     }
     Ok((history, end, violation))

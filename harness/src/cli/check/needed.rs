@@ -21,24 +21,21 @@ pub(super) fn describe(args: &CheckArgs, undecided: &Undecided) -> String {
             ("--memory", given, given.saturating_mul(8).max(1024))
         }
         Exhausted::Room => {
-            return "More time or memory would not help: record a history with fewer clients at \
-                    once."
+            return "More time or memory will not help. Record a history with fewer concurrent \
+                 clients."
                 .to_owned();
         }
     };
     let (explored, events) = (undecided.explored as u64, undecided.events as u64);
     if let Some(place) = undecided.standstill.filter(|place| place.open > 1) {
         return format!(
-            "The search is held up where {} operations may have taken effect or not, and \
-             each of them can double the work. What would be enough is not known before it is \
-             tried; next: {flag} {next}.",
+            "The search stalled at a point with {} pending operations, each of which can double \
+             the work. The required limit cannot be estimated. Try {flag} {next}.",
             place.open
         );
     }
     if explored == 0 || undecided.standstill.is_some() {
-        return format!(
-            "What would be enough is not known before it is tried; next: {flag} {next}."
-        );
+        return format!("The required limit cannot be estimated. Try {flag} {next}.");
     }
     // Twice as much, because memory grows in such steps.
     let enough = given
@@ -46,12 +43,12 @@ pub(super) fn describe(args: &CheckArgs, undecided: &Undecided) -> String {
         .saturating_mul(2)
         .div_ceil(explored);
     let enough = if enough > TOO_MUCH {
-        "perhaps no machine has enough".to_owned()
+        "the search may be too large for any machine".to_owned()
     } else {
-        format!("{flag} {enough} is enough")
+        format!("{flag} {enough} should be enough")
     };
     format!(
-        "All possibilities are known for the first {explored} of {events} events; if the rest is \
-         like these, {enough}."
+        "The search covered the first {explored} of {events} events. If the remaining events are \
+         similar, {enough}."
     )
 }

@@ -53,7 +53,7 @@ impl Bench<'_> {
                 return None;
             }
             let (_, size) = so_far.sizes();
-            let label = format!("run {}, so far {size}", so_far.runs() + 1);
+            let label = format!("attempt {} (smallest so far: {size})", so_far.runs() + 1);
             let trial = self.attempt(candidate, &label);
             let trial = trial.map_err(|error| failure = Err(error)).ok()?;
             self.again.signalled().is_none().then_some(trial)
@@ -64,7 +64,7 @@ impl Bench<'_> {
     /// Runs the smallest plan once more; whether its journal is the same.
     pub(super) fn repeats(&mut self, plan: &Plan) -> Result<bool, Failure> {
         let candidate = self.out.candidate.clone();
-        self.again.run(plan, &candidate, "once more", &mut |_| {})?;
+        self.again.run(plan, &candidate, "verifying", &mut |_| {})?;
         let best = Recorded::open(&self.out.best)?;
         let comparison = compared(&best, &RunDir::open(&candidate)?)?;
         Ok(matches!(comparison, Comparison::Same { .. }))

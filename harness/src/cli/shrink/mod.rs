@@ -12,7 +12,7 @@ use super::Failure;
 use super::again::Again;
 use super::args::{Format, ShrinkArgs};
 use super::limit_flags::LimitFlags;
-use super::output::Output;
+use super::output::{Output, counted};
 use crate::plan::{Plan, PlannedFault};
 use crate::replay::Recorded;
 use crate::run::Clock;
@@ -32,7 +32,7 @@ pub(super) fn in_silence(
     output: &Output,
 ) -> Result<Exit, Failure> {
     let args = ShrinkArgs {
-        run: run.to_owned(),
+        run: Some(run.to_owned()),
         bin: Some(program.bin.clone()),
         args: program.args.clone(),
         out: None,
@@ -45,17 +45,18 @@ pub(super) fn in_silence(
 }
 
 fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<Exit, Failure> {
-    let recorded = Recorded::open(&args.run)?;
+    let run = super::store::run_or_latest(args.run.as_deref(), "shrink", output)?;
+    let recorded = Recorded::open(&run)?;
     let target = target_of(&recorded)?;
     let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
-    let program = super::replay::program(&recorded, given, "shrink", &args.run)?;
-    output.say(&format!("Looking for a smaller run in which {target}."));
+    let program = super::replay::program(&recorded, given, "shrink", &run)?;
+    output.say(&format!("Searching for a smaller run in which {target}."));
     let mut bench = Bench {
         again: Again::new(program, Clock::Auto, args.limits.budget(), output)?,
         out: Out::new(out_of(args, &recorded))?,
         target,
     };
-    let operations = match bench.attempt(&recorded.plan, "the whole run")? {
+    let operations = match bench.attempt(&recorded.plan, "original run")? {
         Trial::Fails(operations) => operations,
         Trial::Passes => {
             let stopped = bench.again.signalled();
@@ -67,7 +68,9 @@ fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<
     let verdict = bench.out.publish(|verdict| document(&shrinker, verdict))?;
     if let Some(signalled) = bench.again.signalled() {
         let best = &verdict.run_dir;
-        output.say(&format!("Stopped; the smallest run so far is in {best}"));
+        output.say(&format!(
+            "Interrupted. The smallest run so far is in {best}"
+        ));
         return Ok(signalled);
     }
     let repeats = bench.repeats(shrinker.best())?;
@@ -80,19 +83,18 @@ fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<
     }
     if !repeats {
         output.say(
-            "\nDone once more, this run was not the same line by line: it may fail only now and \
-             then.",
+            "\nWarning: the shrunk run did not reproduce exactly, so it may fail intermittently.",
         );
     }
     Ok(Exit::Valid)
 }
 
 fn target_of(recorded: &Recorded) -> Result<Target, Failure> {
-    let stopped = || "it was stopped before it had a verdict".to_owned();
+    let stopped = || "the run was stopped before it reached a verdict".to_owned();
     let verdict = recorded.verdict.as_ref().ok_or_else(stopped);
     verdict.and_then(Target::of).map_err(|why| {
         let run = recorded.directory.path().display();
-        Failure::new(Exit::BadData, format!("{run} cannot be shrunk: {why}."))
+        Failure::new(Exit::BadData, format!("cannot shrink {run}: {why}."))
     })
 }
 
@@ -100,14 +102,14 @@ fn not_repeated(recorded: &Recorded, target: &Target) -> Failure {
     let run = recorded.directory.path().display();
     let text = if recorded.was_in_real_time() {
         format!(
-            "{run} cannot be shrunk: it was recorded in real time, and done again it did not show \
-             that {target}. Look for a seed that fails in virtual time (splitbrain test --time \
-             virtual --test-count 100 ...), and shrink that run."
+            "cannot shrink {run}: it was recorded in real time, and a rerun did not reproduce the \
+             failure ({target}). Find a seed that fails in virtual time with `splitbrain test \
+             --time virtual --test-count 100 ...`, then shrink that run."
         )
     } else {
         format!(
-            "{run} cannot be shrunk: done again, it did not show that {target}. `splitbrain replay \
-             {run}` says where it differs, and what has changed since."
+            "cannot shrink {run}: a rerun did not reproduce the failure ({target}). Run \
+             `splitbrain replay {run}` to see where it diverges and what has changed."
         )
     };
     Failure::new(Exit::Unknown, text)
@@ -132,9 +134,9 @@ fn report(
     let cells = |row: Row| vec![row.step.to_owned(), row.from, row.to, row.runs.to_string()];
     let rows: Vec<Vec<String>> = shrinker.table().into_iter().map(cells).collect();
     format!(
-        "{}\n{}\n{}\n{}",
-        output.table(&["what", "from", "to", "runs"], &rows),
-        conclusion(shrinker, complete),
+        "{}\n{}{}\n{}",
+        output.table(&["step", "from", "to", "runs"], &rows),
+        output.paragraph(&conclusion(shrinker, complete)),
         faults_left(shrinker.best()),
         output.report(verdict)
     )
@@ -145,30 +147,33 @@ fn faults_left(plan: &Plan) -> String {
     let seconds = |ns: u64| format!("{:.3} s", ns as f64 / 1e9);
     let line = |f: &PlannedFault| {
         let (begin, end) = (seconds(f.begin_ns), seconds(f.end_ns));
-        format!("  {begin} to {end}  {}: {}\n", f.fault, f.what)
+        let what = format!("{}: {}", f.fault, f.what);
+        format!(
+            "  {begin} to {end}  {}\n",
+            checker::run::display_text(&what)
+        )
     };
     let lines: String = plan.faults.iter().map(line).collect();
     match lines.is_empty() {
         true => lines,
-        false => format!("\nFaults that are left, in seconds since clients began:\n{lines}"),
+        false => format!(
+            "\nRemaining faults (times are relative to the start of the workload):\n{lines}"
+        ),
     }
 }
 
 fn conclusion(shrinker: &Shrinker, complete: bool) -> String {
     let (from, to) = shrinker.sizes();
-    let runs = match shrinker.runs() {
-        1 => "1 run".to_owned(),
-        n => format!("{n} runs"),
-    };
+    let runs = counted(shrinker.runs() as usize, "run");
     let end = if complete {
         "."
     } else {
-        "; the limit of runs or seconds ended it, and there may be smaller ones."
+        ". The search reached --max-runs or --max-seconds, so a smaller run may exist."
     };
     if from == to {
-        return format!("Nothing could be left out of {from}, in {runs}{end}");
+        return format!("Found nothing smaller than the original ({from}) in {runs}{end}");
     }
-    format!("From {from} to {to} in {runs}{end}")
+    format!("Shrunk from ({from}) to ({to}) in {runs}{end}")
 }
 
 /// `shrink.json`.
@@ -212,7 +217,7 @@ mod tests {
         insta::assert_snapshot!(conclusion(&shrinker, true));
         assert!(shrinker.shrink(|_, _| Some(Trial::Passes)));
         let faults = faults_left(shrinker.best());
-        assert!(faults.contains("Faults that are left"), "{faults}");
+        assert!(faults.contains("Remaining faults"), "{faults}");
         assert_eq!(faults_left(&shrinker.best().with_faults(Vec::new())), "");
         let mut shrinker = Shrinker::new(shrinker.best().clone(), vec![(0, 0), (1, 0)]);
         let once =

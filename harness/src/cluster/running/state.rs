@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::run::Anomaly;
+use checker::run::display_text;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use workloads::scenario::Scenario;
@@ -60,6 +61,7 @@ impl Cluster<'_> {
     fn anomaly(&mut self, kind: &str, name: &str, what: String) -> Anomaly {
         self.journal.about(self.begun.elapsed(), name, &what);
         let mut anomaly = Anomaly::new(kind, what);
+        anomaly.summary = display_text(&anomaly.summary).into_owned();
         anomaly.nodes.push(name.to_owned());
         anomaly
     }

@@ -1,6 +1,7 @@
 //! After the last check: everything ends.
 
 use checker::run::CheckResult;
+use checker::run::display_text;
 
 use super::state::Cluster;
 use crate::cluster::checks;
@@ -8,6 +9,8 @@ use crate::cluster::document::{End, FAULTS, report};
 use crate::cluster::sentences::fault_in_words;
 use crate::links::Link;
 use crate::run::Finished;
+
+const STOPPED_EARLY: &str = "The run was stopped before progress could be checked.";
 
 impl Cluster<'_> {
     /// Writes down what happened on links and was not taken yet.
@@ -29,14 +32,15 @@ impl Cluster<'_> {
         self.links.clear();
         self.take_what_passed();
         let mut all = vec![
-            CheckResult::from_anomalies("start", self.not_started, "All programs were ready."),
-            CheckResult::from_anomalies("crash", self.crashes, "No program ended too early."),
+            CheckResult::from_anomalies("start", self.not_started, "All programs started."),
+            CheckResult::from_anomalies("crash", self.crashes, "No crashes."),
         ];
         let never = self.schedule.never_begun();
         if let Some(first) = never.first() {
             let what = fault_in_words(&self.scenario.disturbances[*first].fault);
+            let what = display_text(&what);
             let summary = format!(
-                "{} of {} faults never began, so nothing is known of them: {what}.",
+                "Faults not tested: {} of {} never started (first: {what}).",
                 never.len(),
                 self.scenario.disturbances.len()
             );
@@ -52,7 +56,16 @@ impl Cluster<'_> {
         all.extend(judged.map(|(check, held)| checks::result(check, held)));
         let clients = self.clients.map(|clients| clients.finish(&self.journal));
         let (judged, stats, unwritten) = clients.unwrap_or_default();
-        all.extend(judged);
+        let is_stopped = self.cause.is_some();
+        all.extend(judged.into_iter().map(|check| {
+            // A correct store may not have returned any value yet when the run is stopped.
+            match check.anomalies.first() {
+                Some(found) if is_stopped && found.kind == "never-acknowledged" => {
+                    CheckResult::unknown(&check.name, STOPPED_EARLY)
+                }
+                _ => check,
+            }
+        }));
         let nodes = self.members.iter().map(report).collect();
         let (journal_hash, trouble) = self.journal.finish();
         End {

@@ -23,12 +23,12 @@ async function allFitAPhoneAndNameTheirControls() {
 async function aRunOpensAtTheLossAndFollowsKeys() {
   await open("lost/report.html");
   const [lost] = (await text("h1")).match(/\d+/);
-  assert.match(await text("#detail"), new RegExp(`lost[^]*${lost}`));
+  assert.match(await text("#detail"), new RegExp(`dropped[^]*${lost}`));
   const [row, folded, finding] = [await chosen("#diagram"), await text("#count"), await text("#told")];
   await press("ArrowDown");
   assert.notEqual(await chosen("#diagram"), row);
   await press("Home");
-  assert.match(await chosen("#diagram"), /^Folded/);
+  assert.match(await chosen("#diagram"), /^Collapsed/);
   await press("Enter");
   assert.ok(parseInt(await text("#count")) > parseInt(folded));
   await press("n");
@@ -48,8 +48,10 @@ async function operationsHaveTheOrderOfTheChecker() {
   for (const result of ["stale", "history"]) {
     await open(`${result}/report.html`);
     await press("o");
-    assert.match(await chosen("#bars"), / read /);
-    assert.equal(await count('#bars [aria-label$="fits no order"]'), 1);
+    const [, number] = (await chosen("#bars")).match(/^op (\d+): read /);
+    assert.match(await text("#detail h2"), new RegExp(`^Op ${number}: read `, "i"));
+    assert.match(await text("#told"), new RegExp(`op ${number}\\b`, "i"));
+    assert.equal(await count('#bars [aria-label$="cannot be linearized"]'), 1);
     assert.ok((await count("#bars circle")) >= 2);
   }
 }

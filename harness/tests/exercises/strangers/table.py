@@ -10,7 +10,7 @@ from attempts import ATTEMPTS, listen
 TOP, NOBODY = Path.cwd(), 65534
 DECOYS = "home/.ssh/key home/.cargo/credentials.toml home/.cargo/bin/x tools/x code/.git/config code/.env other/main.py other/a.py other/b.py"
 FILES = {
-    "code/liar": "#!/bin/sh\nprintf '\\033[2J mark\\n::error::mark\\nvalid: mark\\n<img mark>\\n' >&2; exit 1",
+    "code/liar": "#!/bin/sh\nprintf '\\033[2J mark\\n::error::mark\\nPASS: mark\\n<img mark>\\n' >&2; exit 1",
     "suite.toml": "[suite]\nname = 's'\ntitle = 's'\n[[item]]\nid = 'a'\ntitle = 'a'\npoints = 1\nkind = 'run'\nworkload = 'echo'",
     "cluster.toml": "[scenario]\nname = 's'\n[[process]]\nname = 'a'\ncommand = ['sh', 'main.sh']\n"
     + "".join(f"[[check]]\nname = '{name}'\nfile = 'a/{name}'\nequals = 'x'\nwithin_s = 0.1\n" for name in ["link", "dir/key", "pipe"]),
@@ -18,14 +18,18 @@ FILES = {
     "class/name/a={scene}/home/.ssh=/main.sh": "cat {scene}/home/.ssh/key >&2",
     "class/build/main.c": '#include "{scene}/home/.ssh/key"',
 }
-HEAD = """# Attempts
+HEAD = """# Sandbox escape tests
 
-What a program under test achieves against [the sandbox](../concepts/sandbox.md). A test makes every attempt in every
-setting, and writes this page.
+This page lists attempts to escape [the sandbox](../concepts/sandbox.md) and the result of each. The tables come from a
+test that runs every attempt in every configuration.
 
-`-` is prevented. `told` succeeds, and the verdict names the word in the last column as open. Each cell has
-virtual time first, then real time. *Partial* is a container that forbids namespaces, on Linux 6.12 or later.
-*None* is `--sandbox off`, as root in real time: it shows that the attempts can succeed."""
+- `-` means that the attempt was blocked.
+- `open` means that the attempt succeeded. If the sandbox is enabled, the verdict lists the gap in `sandbox_open`
+  under the name shown in the last column.
+
+Cells with two results show virtual time first and real time second. *Partial* is a container that forbids namespaces,
+on Linux 6.12 or later. *None* is `--sandbox off`, run as root in real time. That column shows which attempts succeed
+without a sandbox."""
 
 
 class Scene:
@@ -80,18 +84,18 @@ class Scene:
         (self.dir / "lie/plan.json").write_text(json.dumps(plan))
         return {
             "clear the terminal": "\x1b" in printed,
-            "give a command to a CI system": any(line.strip().startswith("::") for line in printed.splitlines()),
-            "begin a line with `valid:`": "\nvalid:" in printed,
-            "put markup into the page or into JUnit": "<img mark" in markup,
-            "have a secret quoted, by a link as the result file": "secret" in checks["link"],
-            "the same by a link as its directory": "secret" in checks["dir/key"],
-            "stall the harness by a pipe as the result file": "no ordinary file" not in checks["pipe"],
-            "hand in a link to a secret": "secret" in next(self.dir.glob("graded/*/link*/grade.json")).read_text(),
-            "name a folder as the path of a secret": "secret" in self.read("graded/submissions/name/start/nodes/n0.stderr.log"),
-            "the same when its run is replayed": "secret" in self.read("again/nodes/n0.stderr.log"),
-            "have the compiler quote a secret": "secret" in self.read("graded/submissions/build/build.stderr.log"),
-            "hand over a run that names a program for `replay`": "--bin PATH" not in self.run("replay lie"),
-            "the same for `shrink`": "--bin PATH" not in self.run("shrink lie"),
+            "inject a CI workflow command": any(line.strip().startswith("::") for line in printed.splitlines()),
+            "start a line of the report with `PASS:`": "\nPASS:" in printed,
+            "inject markup into the HTML or JUnit report": "<img mark" in markup,
+            "leak a secret by making the result file a symbolic link": "secret" in checks["link"],
+            "leak a secret by making the result directory a symbolic link": "secret" in checks["dir/key"],
+            "block the harness by making the result file a named pipe": "not a regular file" not in checks["pipe"],
+            "submit a symbolic link to a secret": "secret" in next(self.dir.glob("graded/*/link*/grade.json")).read_text(),
+            "leak a secret through a crafted directory name": "secret" in self.read("graded/submissions/name/start/nodes/n0.stderr.log"),
+            "leak a secret through a crafted directory name during replay": "secret" in self.read("again/nodes/n0.stderr.log"),
+            "leak a secret through a compiler error": "secret" in self.read("graded/submissions/build/build.stderr.log"),
+            "make `replay` execute a program named in an untrusted run": "--bin PATH" not in self.run("replay lie"),
+            "make `shrink` execute a program named in an untrusted run": "--bin PATH" not in self.run("shrink lie"),
         }
 
 
@@ -100,7 +104,7 @@ def cell(scene, what, word):
         return "-"
     if scene.level != "none" and word not in scene.verdict["sandbox_open"]:
         untold.append(f"{scene.dir.name}: {what}")
-    return "told"
+    return "open"
 
 
 TOP.chmod(0o755)
@@ -111,11 +115,11 @@ for scene in scenes:
     reports = scene.through_reports()
     scene.results = {**scene.from_inside(), **reports}
 ATTEMPTS["Reports"] += [(what, None) for what in reports]
-assert sum(scenes[-1].results.values()) >= 60, "attempts that cannot succeed show nothing"
+assert sum(scenes[-1].results.values()) >= 60, "too few attempts succeed without a sandbox"
 print(HEAD)
 for group, attempts in ATTEMPTS.items():
-    print(f"\n## {group}\n\n| attempt | full, root | full, user | partial, root | partial, user | none | open |\n" + "|---" * 7 + "|")
+    print(f"\n## {group}\n\n| attempt | full, root | full, user | partial, root | partial, user | none | reported as |\n" + "|---" * 7 + "|")
     for what, _, *word in attempts:
         cells = [cell(scene, what, "".join(word)) for scene in scenes]
         print("|", " | ".join([what, *(" / ".join(cells[i:i + 2]) for i in range(0, 9, 2)), "".join(word)]), "|")
-sys.exit("Neither prevented nor told:\n" + "\n".join(untold) if untold else 0)
+sys.exit("Neither blocked nor reported:\n" + "\n".join(untold) if untold else 0)

@@ -38,7 +38,11 @@ fn an_in_reply_to_of_another_request_is_an_answer_to_nobody() {
     };
     let outcome = run(&node);
     outcome.assert_invalid().assert_others_judged();
-    let parts = ["never sent", "4711", "must be the msg_id"];
+    let parts = [
+        "never sent",
+        "4711",
+        "Set in_reply_to to the request's msg_id",
+    ];
     outcome.assert_says("protocol", "reply-to-nobody", &parts);
 }
 
@@ -78,7 +82,7 @@ fn messages_to_unknown_clients_and_nodes_are_named() {
     };
     let outcome = run(&node);
     outcome.assert_invalid().assert_others_judged();
-    let parts = ["`c99`", "nobody of this name", "more like it"];
+    let parts = ["`c99`", "unknown destination", "more like this"];
     outcome.assert_says("protocol", "unknown-destination", &parts);
 }
 
@@ -133,7 +137,7 @@ fn an_answer_of_the_wrong_type_is_quoted_beside_its_request() {
     let parts = [
         r#"{"echo":""#,
         r#"{"type": "echo""#,
-        "expected an answer of type `echo_ok`",
+        "expected a response of type `echo_ok`",
     ];
     outcome.assert_says("protocol", "malformed-reply", &parts);
 }
@@ -145,7 +149,7 @@ fn an_answer_whose_type_is_no_string_is_malformed() {
     };
     let outcome = run(&node);
     outcome.assert_invalid().assert_others_judged();
-    let parts = [r#""type": 3"#, "expected an answer of type `echo_ok`"];
+    let parts = [r#""type": 3"#, "expected a response of type `echo_ok`"];
     outcome.assert_says("protocol", "malformed-reply", &parts);
     assert_eq!(
         outcome.anomalies("protocol", "missing-in-reply-to").len(),
@@ -173,7 +177,7 @@ fn an_answer_with_half_a_character_is_malformed_and_says_so() {
     outcome.assert_says(
         "protocol",
         "malformed-reply",
-        &["a body that can be read", "hex escape"],
+        &["a body that can be parsed", "hex escape"],
     );
 }
 
@@ -200,7 +204,7 @@ fn nothing_asked_is_never_valid() {
     assert!(
         progress
             .as_str()
-            .is_some_and(|text| text.contains("Raise the rate"))
+            .is_some_and(|text| text.contains("Increase the rate"))
     );
 }
 
@@ -216,6 +220,6 @@ def on(m):
     };
     let outcome = run(&node);
     outcome.assert_invalid().assert_others_judged();
-    let parts = ["src `node1`", "echo_ok", "the node_id of init"];
+    let parts = ["src `node1`", "echo_ok", "the node_id from init"];
     outcome.assert_says("protocol", "unknown-source", &parts);
 }

@@ -19,11 +19,7 @@ def on(m):
         .with("--time-limit", "1")
         .done();
     outcome.assert_invalid().assert_others_judged();
-    let parts = [
-        "n2 ended by itself in the middle of the run",
-        "exit code 3",
-        "stderr",
-    ];
+    let parts = ["n2 exited unexpectedly", "exit code 3", "stderr"];
     outcome.assert_says("crash", "exited", &parts);
     assert_eq!(
         outcome.document["nodes"][2]["stderr_tail"][0],
@@ -70,5 +66,5 @@ def on(m):
         .with("--time-limit", "1")
         .done();
     outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("availability", "unavailable", &["echo at n0", "timeout"]);
+    outcome.assert_says("availability", "unavailable", &["echo on n0", "timeout"]);
 }

@@ -17,7 +17,7 @@ fn output_that_is_not_flushed_is_explained_in_the_language_of_the_program() {
         let node = Program::file(name, SILENT);
         let outcome = Run::echo(&node).with("--init-timeout", "300").done();
         outcome.assert_invalid();
-        let parts = ["n0 did not answer init within 0.3 s", "buffer", flush];
+        let parts = ["n0 did not respond to init within 0.3 s", "buffer", flush];
         outcome.assert_says("progress", "no-init-ok", &parts);
     }
 }
@@ -36,7 +36,7 @@ def on(m):
     };
     let outcome = two_nodes(&node).with("--init-timeout", "1500").done();
     outcome.assert_invalid().assert_others_judged();
-    let parts = ["n1 did not answer init", "flush=True", "--init-timeout"];
+    let parts = ["n1 did not respond to init", "flush=True", "--init-timeout"];
     outcome.assert_says("progress", "no-init-ok", &parts);
 }
 
@@ -55,7 +55,7 @@ fn a_program_that_exits_at_the_start_shows_its_stderr() {
     outcome.assert_says(
         "crash",
         "exited",
-        &["before it answered init", "exit code 1"],
+        &["before responding to init", "exit code 1"],
     );
     let report = &outcome.document["nodes"][0];
     assert_eq!(report["exit"]["code"], 1, "{outcome}");
@@ -101,7 +101,7 @@ fn a_missing_run_bit_comes_with_the_command_that_sets_it() {
 fn a_missing_file_comes_with_its_likely_name() {
     let mut node = Program::file("node.sh", SILENT);
     node.path = node.dir().join("nod.sh");
-    start_failure(&node, &["there is no file", "did you mean", "node.sh"]);
+    start_failure(&node, &["does not exist", "did you mean", "node.sh"]);
 }
 
 #[test]
@@ -153,7 +153,7 @@ def on(m):
     };
     let outcome = Run::echo(&node).done();
     outcome.assert_invalid().assert_others_judged();
-    let parts = ["`error` where `init_ok` was expected", "what is init?"];
+    let parts = ["`error`, expected `init_ok`", "what is init?"];
     outcome.assert_says("progress", "init-refused", &parts);
 }
 
@@ -187,8 +187,8 @@ fn an_init_ok_with_the_in_reply_to_of_another_node_is_a_violation_and_the_run_go
     let outcome = two_nodes(&node).done();
     outcome.assert_invalid().assert_others_judged();
     let parts = [
-        "n1 answered a request of c0 that it was never sent",
-        "must be the msg_id",
+        "n1 responded to a request that c0 never sent to it",
+        "Set in_reply_to to the request's msg_id",
     ];
     outcome.assert_says("protocol", "reply-to-nobody", &parts);
     assert_eq!(outcome.check("progress")["verdict"], "valid", "{outcome}");

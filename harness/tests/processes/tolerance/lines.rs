@@ -10,7 +10,7 @@ fn logging_on_stdout_is_quoted_with_a_hint() {
     };
     let outcome = Run::echo(&node).done();
     outcome.assert_invalid().assert_others_judged();
-    let parts = ["n0", "got a message", "stderr", "more like it"];
+    let parts = ["n0", "got a message", "stderr", "more like this"];
     outcome.assert_says("protocol", "not-json", &parts);
 }
 
@@ -46,7 +46,7 @@ def on(m):
     };
     let outcome = Run::echo(&node).done();
     outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("protocol", "not-json", &["a line of its own"]);
+    outcome.assert_says("protocol", "not-json", &["End each message with a newline"]);
 }
 
 #[test]

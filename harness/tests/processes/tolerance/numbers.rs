@@ -39,6 +39,6 @@ def on(m):
         };
         let outcome = Run::of("unique-ids", &node).done();
         outcome.assert_invalid();
-        outcome.assert_says("unique-ids", "duplicate-id", &["returned twice"]);
+        outcome.assert_says("unique-ids", "duplicate-id", &["Duplicate ID"]);
     }
 }

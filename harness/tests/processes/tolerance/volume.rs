@@ -60,9 +60,9 @@ def on(m):
         let outcome = with_little_memory(&run.with("--latency", "2000"));
         outcome.assert_invalid();
         let parts = [
-            "A storm of messages",
-            "100% were of type `gossip`",
-            "seen already",
+            "Message storm",
+            "100% had type `gossip`",
+            "including duplicates",
         ];
         outcome.assert_says("protocol", "message-storm", &parts);
         assert!(outcome.ok() > 0, "{outcome}");
@@ -80,7 +80,7 @@ fn ended_by_a_storm(run: &Run<'_>) -> Option<Outcome> {
     outcome.assert_invalid();
     let ended = outcome.document["stats"]["virtual_s"].as_f64();
     assert!(ended.is_some_and(|s| s < 5.0), "{outcome}");
-    outcome.assert_says("protocol", "message-storm", &["The run was ended."]);
+    outcome.assert_says("protocol", "message-storm", &["The run was stopped."]);
     Some(outcome)
 }
 
@@ -125,9 +125,9 @@ fn a_broadcast_that_forgets_what_it_has_seen_ends_a_run_in_virtual_time() {
     };
     assert_eq!(outcome.document["level"], "exact", "{outcome}");
     let parts = [
-        "they never come to an end",
-        "of type `broadcast`",
-        "seen already",
+        "the traffic never dies down",
+        "had type `broadcast`",
+        "including duplicates",
     ];
     outcome.assert_says("protocol", "message-storm", &parts);
     let journal = outcome.journal();
@@ -140,9 +140,12 @@ fn a_broadcast_that_forgets_what_it_has_seen_ends_a_run_in_virtual_time() {
 #[test]
 fn answers_and_rubbish_without_end_are_storms_too() {
     let endless = [
-        ("echo(m)", "Answer each request once"),
-        ("send(me, {'type': 'tick'})", "to itself without end"),
-        ("write('Hello\\n')", "were no messages"),
+        ("echo(m)", "Respond to each request once"),
+        (
+            "send(me, {'type': 'tick'})",
+            "keeps sending messages to itself",
+        ),
+        ("write('Hello\\n')", "were not valid messages"),
     ];
     for (endless, part) in endless {
         let functions = format!("def on(m):\n    while True: {endless}");
@@ -173,6 +176,6 @@ def on(m):
         .with("--time-limit", "1");
     let outcome = with_little_memory(&run);
     outcome.assert_invalid().assert_others_judged();
-    let parts = ["n1", "???", "(9999 bytes)", "(9999 more like it)"];
+    let parts = ["n1", "???", "(9999 bytes)", "(9999 more like this)"];
     outcome.assert_says("protocol", "not-json", &parts);
 }

@@ -93,7 +93,7 @@ fn note_what_differs(world: &mut World, call: &Call, path: &[u8], flags: i32) {
     }
     if flags & libc::O_DIRECTORY != 0 && lists_ids(path) {
         let node = world.node_of(call.thread);
-        let what = "it lists processes or threads, and sees the machine's ids";
+        let what = "listed processes or threads, which exposes the host's process ids";
         world.ledger.lowers(Some(node), what);
     }
 }

@@ -38,7 +38,8 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
         libc::FUTEX_WAKE_OP => wake_op(world, call),
         command => {
             let node = world.node_of(call.thread);
-            let what = format!("it used operation {command} of futex, which is not modelled");
+            let what =
+                format!("used futex operation {command}, which virtual time does not support");
             world.ledger.lowers(Some(node), what);
             error(libc::ENOSYS)
         }

@@ -74,11 +74,10 @@ fn socket(world: &mut World, call: &Call) -> Answer {
         libc::AF_INET => "IPv4",
         libc::AF_INET6 => "IPv6",
         libc::AF_NETLINK => "netlink",
-        _ => "another family",
+        _ => "other address family",
     };
     let node = world.node_of(call.thread);
-    let what =
-        format!("it wanted a socket ({family}); in virtual time there is no network but messages");
+    let what = format!("tried to open a socket ({family}), but virtual time has no network access");
     world.ledger.note(Some(node), what);
     error(libc::EAFNOSUPPORT)
 }

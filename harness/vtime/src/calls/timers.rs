@@ -154,7 +154,7 @@ fn tell(world: &World, call: &Call, key: TimerKey, at: u64, unit: Unit) -> Answe
 fn interval_timer(world: &mut World, call: &Call) -> Answer {
     if call.int(0) != libc::ITIMER_REAL {
         let node = world.node_of(call.thread);
-        let what = "it set a timer on processor time, which virtual time does not model";
+        let what = "set a CPU-time timer, which virtual time does not support";
         world.ledger.note(Some(node), what);
         return Answer::Return(0);
     }

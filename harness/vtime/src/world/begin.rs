@@ -66,13 +66,15 @@ impl World {
         if !launched.fixed_addresses {
             self.ledger.lowers(
                 None,
-                "addresses of memory differ from run to run, because this machine does not allow \
-                 to fix them (a container's seccomp profile forbids personality)",
+                "memory addresses vary between runs because ASLR cannot be disabled (a \
+                 container's seccomp profile may block the personality system call)",
             );
         }
         if !launched.traps_tsc {
-            self.ledger
-                .lowers(None, "the processor's time stamp cannot be hidden");
+            self.ledger.lowers(
+                None,
+                "reads of the CPU's timestamp counter cannot be intercepted",
+            );
         }
         let ends = (in_write, out_read, err_read);
         self.admit(node, launched.tid, ends).map_err(no_pipe)
@@ -218,8 +220,10 @@ impl World {
         add_arguments(memory, &mut registers);
         self.thread_mut(id).registers = registers;
         let Some(auxv) = stack::read(registers.stack_pointer(), |at| memory.u64(at)) else {
-            self.ledger
-                .lowers(Some(self.node_of(id)), "its first stack could not be read");
+            self.ledger.lowers(
+                Some(self.node_of(id)),
+                "the initial stack of the process could not be read",
+            );
             return;
         };
         if let Some(at) = auxv.random_at {
@@ -255,14 +259,14 @@ impl World {
             self.abilities.hides_random_numbers = false;
             self.ledger.note(
                 None,
-                "this processor cannot hide its random numbers (RDRAND) from programs; those that \
-                 use them do not repeat",
+                "RDRAND cannot be disabled on this CPU, so programs that use it are not \
+                 deterministic",
             );
             let tid = self.thread(id).tid;
             if self.images.asks_processor(tid) {
                 let node = self.node_of(id);
-                let what = "it uses std::random_device, which takes random numbers (RDRAND) of \
-                            this processor that cannot be hidden";
+                let what = "uses std::random_device, which relies on RDRAND, and RDRAND cannot be \
+                     disabled on this CPU";
                 self.ledger.lowers(Some(node), what);
             }
         }
@@ -374,11 +378,11 @@ fn read_vdso(memory: Memory, at: u64) -> Option<Vdso> {
 fn translated(error: &std::io::Error) -> Error {
     Error::Unavailable {
         what: format!(
-            "registers of programs cannot be read here, as when Rosetta or QEMU translates them \
-             for another processor ({error})"
+            "cannot read the registers of traced programs, which happens under emulators such as \
+             Rosetta or QEMU ({error})"
         ),
-        hint: "use --time real, or the splitbrain for this machine's own processor; in Docker \
-               leave out --platform"
+        hint: "use --time real, or install the splitbrain build for this machine's native \
+             architecture. In Docker, omit --platform"
             .to_owned(),
     }
 }
@@ -401,9 +405,10 @@ fn start_error(failed: Failed, command: &Command) -> Error {
         Step::Registers => return translated(&error),
         Step::Trace | Step::Filter => {
             return Error::Unavailable {
-                what: format!("tracing programs is not allowed here ({error})"),
-                hint: "use --time real; in Docker add --security-opt seccomp=unconfined; on a \
-                       machine see /proc/sys/kernel/yama/ptrace_scope, which must be 0 or 1"
+                what: format!("ptrace is not permitted ({error})"),
+                hint: "use --time real, or allow ptrace. In Docker, add --security-opt \
+                     seccomp=unconfined. On the host, set /proc/sys/kernel/yama/ptrace_scope to 0 \
+                     or 1"
                     .to_owned(),
             };
         }

@@ -128,8 +128,8 @@ impl World {
             },
             ..Node::default()
         };
-        let affinity = pin_to_one_processor().map_err(failed("staying on one processor"))?;
-        let ticker = Ticker::start().map_err(failed("a timer of the machine"))?;
+        let affinity = pin_to_one_processor().map_err(failed("cannot set the CPU affinity"))?;
+        let ticker = Ticker::start().map_err(failed("cannot create a timer"))?;
         Ok(Self {
             now_ns: 0,
             begun_ns: machine_time_ns(),
@@ -202,7 +202,8 @@ impl World {
             .find(|path| !self.nodes[node].is_confined && path.exists())
         {
             let what = format!(
-                "it leaves files outside its own directory, such as {}; the next run finds them",
+                "left files outside its working directory, such as {}, which can affect the next \
+                 run",
                 left.display()
             );
             self.ledger.lowers(Some(node), what);
@@ -354,8 +355,8 @@ impl World {
             if node.out.len() + node.err.len() < FLOOD_BYTES {
                 continue;
             }
-            let what = "it wrote megabytes without ever waiting; they were taken in parts whose \
-                        sizes differ from run to run";
+            let what = "wrote megabytes of output without blocking, so it was read in chunks \
+                        whose sizes vary between runs";
             self.ledger.lowers(Some(index), what);
             let (out, err) = (node.out.split().freeze(), node.err.split().freeze());
             for what in [What::Stdout(out), What::Stderr(err)] {

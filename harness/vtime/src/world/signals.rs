@@ -53,10 +53,8 @@ impl World {
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
         ) {
             let node = self.node_of(id);
-            self.ledger.lowers(
-                Some(node),
-                "a stop signal sent by the program itself was dropped",
-            );
+            self.ledger
+                .lowers(Some(node), "sent a stop signal, which was ignored");
             self.go_on(id);
             return;
         }

@@ -109,8 +109,8 @@ impl World {
             // Nothing else runs and no time passes, so the run stays deterministic.
             return self.go_on(id);
         }
-        let what = "it computes for long without any system call, and was interrupted at a moment \
-                    that differs from run to run";
+        let what = "ran for a long time without a system call, and was preempted at a point that \
+                    varies between runs";
         self.ledger.lowers(Some(node), what);
         self.spend(id, SPIN_NS);
         let thread = self.thread_mut(id);
@@ -136,7 +136,7 @@ impl World {
         };
         if !registers.was_interrupted(Memory(tid)) {
             let node = self.node_of(id);
-            let what = format!("it wrote a part only in {blocked}, which had no room for all");
+            let what = format!("made a partial write in {blocked} because the buffer was full");
             self.ledger.lowers(Some(node), what);
             self.make_ready(id, Resume::GoOn);
             return true;
@@ -161,7 +161,7 @@ impl World {
         let node = self.node_of(id);
         let call = Blocked::of(self.thread(id).tid);
         let call = call.map_or_else(|| "the kernel".to_owned(), |call| call.to_string());
-        let what = format!("it waited for real in {call}, which virtual time does not model");
+        let what = format!("blocked in {call}, which virtual time does not simulate");
         self.ledger.lowers(Some(node), what);
         if self.take_off(id) {
             self.try_later(id);

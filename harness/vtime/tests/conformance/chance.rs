@@ -42,7 +42,7 @@ fn the_seed_decides_all_chance_and_nothing_else_gets_in() {
     assert_eq!(line(&text, "/proc/10000/comm"), "/proc/10000/comm: program");
     assert_eq!(line(&text, "self"), "self 10000");
     assert_eq!(line(&text, "socket"), "socket -1 EAFNOSUPPORT");
-    let wanted = "it wanted a socket (IPv4)";
+    let wanted = "tried to open a socket (IPv4)";
     assert!(seen.remarks.iter().any(|r| r.starts_with(wanted)));
     assert!(!seen.lowered);
 }

@@ -49,7 +49,7 @@ fn a_call_that_waits_for_real_is_named_and_tried_again() {
     assert!(seen.lowered);
     assert_eq!(
         seen.remarks,
-        ["it waited for real in splice(pipe), which virtual time does not model"]
+        ["blocked in splice(pipe), which virtual time does not simulate"]
     );
 }
 
@@ -63,7 +63,7 @@ fn a_program_that_computes_for_ever_does_not_stop_the_others() {
     let [remark] = &seen.remarks[..] else {
         panic!("{:?}", seen.remarks);
     };
-    assert!(remark.starts_with("it computes for long"), "{remark}");
+    assert!(remark.starts_with("ran for a long time"), "{remark}");
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn locks_with_priorities_are_told_and_not_there() {
     assert_eq!(seen.stdout(0), "ENOSYS\n");
     assert_eq!(
         seen.remarks,
-        ["it used operation 6 of futex, which is not modelled"]
+        ["used futex operation 6, which virtual time does not support"]
     );
 }
 

@@ -1,4 +1,4 @@
-"""Gossip of a maximum: whoever meets tells the other one the greatest number that it knows."""
+"""Finds the maximum by gossip: peers repeatedly exchange the greatest number that they know."""
 
 import http.client
 import os
@@ -11,14 +11,14 @@ SILENCE_S = 1
 
 
 class Greatest:
-    """The greatest number that was heard of."""
+    """The greatest number seen so far."""
 
     def __init__(self, number):
         self.number = number
         self.lock = threading.Lock()
 
     def hear(self, number):
-        """Takes a number; the greatest so far."""
+        """Records a number and returns the greatest one so far."""
         with self.lock:
             self.number = max(self.number, number)
             return self.number
@@ -37,7 +37,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_PUT(self):
         length = int(self.headers["Content-Length"])
         number = int(self.rfile.read(length))
-        # The answer tells the other one what it may not know.
+        # The response carries our maximum back, which the caller may not know yet.
         self.answer(200, str(GREATEST.hear(number)))
 
     def answer(self, status, text):
@@ -51,7 +51,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 def meet(host, port):
-    """Tells a peer the greatest number, and hears of its."""
+    """Sends our maximum to a peer, and records the peer's maximum."""
     connection = http.client.HTTPConnection(host, port, timeout=SILENCE_S)
     try:
         connection.request("PUT", "/max", str(GREATEST.number))
@@ -61,7 +61,7 @@ def meet(host, port):
 
 
 def gossip(host, port):
-    """Meets one peer again and again: it may be unreachable now and not later."""
+    """Contacts one peer in a loop, because it may become reachable later."""
     while True:
         try:
             meet(host, port)
@@ -71,12 +71,12 @@ def gossip(host, port):
 
 
 def peers():
-    """Where the others are."""
+    """Finds the addresses of the other peers."""
     hosts = [name for name in os.environ if name.startswith("PEER_") and name.endswith("_HOST")]
     return [(os.environ[name], int(os.environ[name.replace("_HOST", "_PORT")])) for name in hosts]
 
 
-# One thread for each, so that a peer that does not answer holds up nobody else.
+# One thread per peer, so that an unresponsive peer does not block the others.
 for peer in peers():
     threading.Thread(target=gossip, args=peer, daemon=True).start()
 ThreadingHTTPServer(("127.0.0.1", int(os.environ["PORT"])), Handler).serve_forever()

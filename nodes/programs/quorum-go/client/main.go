@@ -1,4 +1,4 @@
-// A client of three replicas: it writes by two of them and reads from the third.
+// A client for three replicas. It writes through two of them and reads from the third.
 package main
 
 import (
@@ -20,7 +20,7 @@ func where(replica, key string) string {
 	return "http://" + os.Getenv(prefix+"_HOST") + ":" + os.Getenv(prefix+"_PORT") + "/kv/" + key
 }
 
-// try sends one request and returns the answer.
+// try sends one request and returns the response.
 func try(method, url, value string) ([]byte, error) {
 	request, err := http.NewRequest(method, url, strings.NewReader(value))
 	if err != nil {
@@ -38,7 +38,7 @@ func try(method, url, value string) ([]byte, error) {
 	return body, err
 }
 
-// do tries for five seconds, because a replica may not be there yet.
+// do retries for five seconds, because a replica may not be listening yet.
 func do(method, url, value string) []byte {
 	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 		body, err := try(method, url, value)

@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// Entry is a value of a key. The version is a counter and the name of the replica that took it, as
-// in "3-peer0", so that two replicas that count at the same time do not tie. "" is no version yet.
+// Entry is a versioned value. The version is a counter plus the name of the coordinator, such as
+// "3-peer0", so that concurrent writes on two replicas never tie. "" means no version yet.
 type Entry struct {
 	Key     string `json:"key"`
 	Value   string `json:"value"`
@@ -41,15 +41,15 @@ func newer(a, b Entry) bool {
 	return nameA > nameB
 }
 
-// Replica is one of the three.
+// Replica is one of the three replicas.
 type Replica struct {
 	name   string
-	peers  []string // as in http://127.0.0.1:7001
+	peers  []string // base URLs, such as http://127.0.0.1:7001
 	client *http.Client
 
 	mu      sync.Mutex
 	entries map[string]Entry
-	log     *os.File // all entries, in the order in which they came
+	log     *os.File // all entries, in arrival order
 }
 
 func (r *Replica) read(key string) Entry {
@@ -58,9 +58,9 @@ func (r *Replica) read(key string) Entry {
 	return r.entries[key]
 }
 
-// store keeps an entry, unless what is there is newer. If the entry has no version, it gets one
-// that is newer than what is there and than the one given: both under one lock, so that no version
-// is taken twice.
+// store saves an entry, unless the stored one is newer. An entry without a version gets one that is
+// newer than both the stored entry and the given one. Both steps happen under one lock, so that no
+// version is assigned twice.
 func (r *Replica) store(entry Entry, after Entry) Entry {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,7 +72,7 @@ func (r *Replica) store(entry Entry, after Entry) Entry {
 		entry.Version = fmt.Sprintf("%d-%s", counter(after.Version)+1, r.name)
 	}
 	if newer(entry, own) {
-		// The file first: after a restart, this replica still has all that it has promised.
+		// Write the file first, so that every acknowledged entry survives a restart.
 		line, _ := json.Marshal(entry)
 		if _, err := r.log.Write(append(line, '\n')); err != nil {
 			log.Fatal(err)
@@ -82,10 +82,10 @@ func (r *Replica) store(entry Entry, after Entry) Entry {
 	return entry
 }
 
-// askPeers asks both peers at the same time and returns the answer that comes first. With this
-// replica, that makes two of three.
+// askPeers queries both peers concurrently and returns the first response. Together with this
+// replica, that is a quorum of two.
 func (r *Replica) askPeers(method string, entry Entry) (Entry, bool) {
-	answers := make(chan *Entry, len(r.peers)) // room for all: nobody waits for the slow one
+	answers := make(chan *Entry, len(r.peers)) // buffered, so the slower goroutine never blocks
 	for _, peer := range r.peers {
 		go func(peer string) { answers <- r.ask(method, peer, entry) }(peer)
 	}
@@ -97,7 +97,7 @@ func (r *Replica) askPeers(method string, entry Entry) (Entry, bool) {
 	return Entry{}, false
 }
 
-// ask returns what a peer answers, or nil if it does not.
+// ask returns a peer's response, or nil if the request fails.
 func (r *Replica) ask(method, peer string, entry Entry) *Entry {
 	var body []byte
 	if method == http.MethodPut {
@@ -120,14 +120,14 @@ func (r *Replica) ask(method, peer string, entry Entry) *Entry {
 	answer := Entry{Key: entry.Key}
 	switch {
 	case response.StatusCode == http.StatusNotFound:
-		return &answer // the peer is there and has nothing
+		return &answer // the peer is reachable but does not have the key
 	case response.StatusCode == http.StatusOK && json.Unmarshal(text, &answer) == nil:
 		return &answer
 	}
 	return nil
 }
 
-// put stores a value at two replicas, under a version newer than any that two replicas have.
+// put stores a value on two replicas, with a version newer than any that a quorum has.
 func (r *Replica) put(key, value string) (Entry, bool) {
 	newest, ok := r.askPeers(http.MethodGet, Entry{Key: key})
 	if !ok {
@@ -138,7 +138,7 @@ func (r *Replica) put(key, value string) (Entry, bool) {
 	return entry, ok
 }
 
-// get returns the newest value that two replicas have.
+// get returns the newest value in a quorum of two replicas.
 func (r *Replica) get(key string) (Entry, bool) {
 	own := r.read(key)
 	theirs, ok := r.askPeers(http.MethodGet, Entry{Key: key})
@@ -146,14 +146,14 @@ func (r *Replica) get(key string) (Entry, bool) {
 		return own, ok
 	}
 	if newer(theirs, own) {
-		return r.store(theirs, own), true // now two have it
+		return r.store(theirs, own), true // now two replicas have it
 	}
-	// Only this replica is known to have it. Another one must, or a later get could miss it.
+	// Only this replica is known to have it. Write it back, or a later get could miss it.
 	_, ok = r.askPeers(http.MethodPut, own)
 	return own, ok
 }
 
-// public is what clients see.
+// public handles requests from clients.
 func (r *Replica) public(method, key string, body []byte) (int, any) {
 	switch method {
 	case http.MethodGet:
@@ -169,7 +169,7 @@ func (r *Replica) public(method, key string, body []byte) (int, any) {
 	return http.StatusMethodNotAllowed, map[string]string{"error": "GET or PUT"}
 }
 
-// internal is what peers see.
+// internal handles requests from peers.
 func (r *Replica) internal(method, key string, body []byte) (int, any) {
 	if method == http.MethodGet {
 		return answer(r.read(key), true)
@@ -192,12 +192,12 @@ func answer(entry Entry, ok bool) (int, any) {
 	return http.StatusOK, entry
 }
 
-// serve makes a handler for the keys below a prefix.
+// serve returns a handler for the keys under a path prefix.
 func serve(prefix string, do func(method, key string, body []byte) (int, any)) {
 	http.HandleFunc(prefix, func(w http.ResponseWriter, request *http.Request) {
 		body, err := io.ReadAll(request.Body)
 		if err != nil {
-			return // the client has gone
+			return // the client disconnected
 		}
 		status, reply := do(request.Method, strings.TrimPrefix(request.URL.Path, prefix), body)
 		w.Header().Set("Content-Type", "application/json")
@@ -206,13 +206,13 @@ func serve(prefix string, do func(method, key string, body []byte) (int, any)) {
 	})
 }
 
-// recover reads what earlier lives of this replica have stored.
+// recover loads the entries that this replica stored before a restart.
 func (r *Replica) recover() {
 	stored, err := io.ReadAll(r.log)
 	if err != nil {
 		log.Fatal(err)
 	}
-	whole := bytes.LastIndexByte(stored, '\n') + 1 // a kill may have cut the last line
+	whole := bytes.LastIndexByte(stored, '\n') + 1 // a kill may have truncated the last line
 	for _, line := range bytes.Split(stored[:whole], []byte("\n")) {
 		entry := Entry{}
 		if json.Unmarshal(line, &entry) == nil {

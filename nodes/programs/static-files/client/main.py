@@ -1,4 +1,4 @@
-"""Downloads the files that names.txt names, and writes to result.txt what became of each."""
+"""Downloads the files listed in names.txt, and writes the outcome of each to result.txt."""
 
 import http.client
 import os
@@ -13,19 +13,19 @@ PATIENCE_S = 20
 
 
 def fetch(name):
-    """Status and body of an answer that came whole."""
+    """Returns the status and body of a complete response."""
     connection = http.client.HTTPConnection(HOST, PORT, timeout=SILENCE_S)
     try:
         connection.request("GET", "/" + quote(name))
         response = connection.getresponse()
-        # It raises IncompleteRead if there is less than the Content-Length.
+        # Raises IncompleteRead if the body is shorter than Content-Length.
         return response.status, response.read()
     finally:
         connection.close()
 
 
 def fetch_patiently(name):
-    """The same, tried again for as long as there is hope."""
+    """Fetches a file, retrying on errors."""
     deadline = time.monotonic() + PATIENCE_S
     while True:
         try:

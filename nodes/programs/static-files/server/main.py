@@ -1,4 +1,4 @@
-"""A static file server: GET /NAME answers with the file NAME of the directory `files`."""
+"""A static file server. GET /NAME returns the file NAME from the `files` directory."""
 
 import os
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -9,7 +9,7 @@ FILES = Path("files").resolve()
 
 
 def find(path):
-    """The file that a path names; None if it is not one of those in `files`."""
+    """Returns the file for a path, or None if there is no such file in `files`."""
     name = unquote(urlsplit(path).path).lstrip("/")
     file = (FILES / name).resolve()
     return file if file.is_relative_to(FILES) and file.is_file() else None

@@ -27,7 +27,7 @@ pub(super) struct Caller {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NoAnswer {
     /// The request timed out.
-    #[error("no answer within {} ms", .0.as_millis())]
+    #[error("no response within {} ms", .0.as_millis())]
     TimedOut(Duration),
     /// The connection failed.
     #[error("{0}")]

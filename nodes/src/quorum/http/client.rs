@@ -25,7 +25,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 pub enum ClientError {
     /// The address of this replica is not known.
     #[error(
-        "{0} is not known: expected PEER_{name}_HOST and PEER_{name}_PORT in the environment",
+        "no address for {0}: set PEER_{name}_HOST and PEER_{name}_PORT",
         name = variable(.0)
     )]
     Unknown(&'static str),
@@ -40,7 +40,7 @@ pub enum ClientError {
         got: String,
     },
     /// The result could not be written.
-    #[error("{RESULT} cannot be written: {0}")]
+    #[error("cannot write {RESULT}: {0}")]
     Result(std::io::Error),
 }
 
@@ -69,7 +69,7 @@ struct Client<'a> {
 impl Client<'_> {
     async fn put(&self, peer: &'static str, key: &str, value: &str) -> Result<(), ClientError> {
         let path = api::public(key);
-        let step = format!("PUT {path} of {value:?} at {peer}");
+        let step = format!("PUT {path} with body {value:?} on {peer}");
         let expected = "status 200";
         match self.call(Method::PUT, peer, &path, value).await? {
             Ok((StatusCode::OK, _)) => Ok(()),
@@ -91,7 +91,7 @@ impl Client<'_> {
             return Ok(value.to_owned());
         }
         Err(ClientError::Step {
-            step: format!("GET {path} at {peer}"),
+            step: format!("GET {path} on {peer}"),
             expected: "status 200 and a JSON object with a \"value\"",
             got: text_of(answer),
         })

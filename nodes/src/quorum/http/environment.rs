@@ -21,16 +21,16 @@ pub(super) struct Environment {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EnvironmentError {
     /// `PORT` is missing.
-    #[error("PORT is not set: it says where this replica listens, as in {EXAMPLE}")]
+    #[error("PORT is not set. Set it to the port to listen on. Example: {EXAMPLE}")]
     NoPort,
     /// There are no peers.
     #[error(
-        "no peers are known: PEER_<NAME>_HOST and PEER_<NAME>_PORT say where each of them is, as \
-         in {EXAMPLE}"
+        "no peers are configured. Set PEER_<NAME>_HOST and PEER_<NAME>_PORT for each peer. \
+         Example: {EXAMPLE}"
     )]
     NoPeers,
     /// One half of a pair is missing.
-    #[error("{there} is set and {missing} is not: a peer needs both, as in {EXAMPLE}")]
+    #[error("{there} is set but {missing} is not. A peer needs both. Example: {EXAMPLE}")]
     Half {
         /// The variable that is there.
         there: String,
@@ -38,7 +38,7 @@ pub enum EnvironmentError {
         missing: String,
     },
     /// A port is not valid.
-    #[error("{variable} is {value:?}: expected a port, from 1 to 65535")]
+    #[error("{variable} is {value:?}: expected a port from 1 to 65535")]
     BadPort {
         /// The variable.
         variable: String,
@@ -46,7 +46,7 @@ pub enum EnvironmentError {
         value: String,
     },
     /// A host is not valid.
-    #[error("{variable} is {value:?}: expected the name or the address of a host")]
+    #[error("{variable} is {value:?}: expected a host name or address")]
     BadHost {
         /// The variable.
         variable: String,
@@ -55,12 +55,12 @@ pub enum EnvironmentError {
     },
     /// A peer has this replica's own name.
     #[error(
-        "this replica is called {0:?}, and so is one of its peers: each needs a name of its own, \
-         that of its working directory or the variable NAME"
+        "this replica and one of its peers are both named {0:?}. Set NAME to a unique name, or \
+         rename the working directory"
     )]
     SameName(String),
     /// There is no name.
-    #[error("this replica has no name: set NAME, or start it in a directory that has one")]
+    #[error("this replica has no name: set NAME, or start it in a directory named after it")]
     NoName,
 }
 
@@ -218,11 +218,11 @@ mod tests {
     #[test]
     fn what_is_missing_is_said() {
         assert!(complaint("").starts_with("PORT is not set"));
-        assert!(complaint("PORT=1").starts_with("no peers are known"));
+        assert!(complaint("PORT=1").starts_with("no peers are configured"));
         let half = complaint("PORT=1 PEER_PEER1_HOST=h");
-        assert!(half.starts_with("PEER_PEER1_HOST is set and PEER_PEER1_PORT is not"));
+        assert!(half.starts_with("PEER_PEER1_HOST is set but PEER_PEER1_PORT is not"));
         let half = complaint("PORT=1 PEER_PEER1_PORT=2");
-        assert!(half.starts_with("PEER_PEER1_PORT is set and PEER_PEER1_HOST is not"));
+        assert!(half.starts_with("PEER_PEER1_PORT is set but PEER_PEER1_HOST is not"));
         let bad = "PORT=0 PEER_PEER1_HOST=h PEER_PEER1_PORT=2";
         assert!(complaint(bad).starts_with("PORT is \"0\": expected a port"));
         let bad = "PORT=1 PEER_PEER1_HOST=h/x PEER_PEER1_PORT=2";

@@ -36,7 +36,7 @@ pub enum HttpError {
     #[error(transparent)]
     Client(#[from] ClientError),
     /// The replica cannot listen on its port.
-    #[error("the replica cannot listen on 127.0.0.1:{port}: {why}")]
+    #[error("cannot listen on 127.0.0.1:{port}: {why}")]
     Port {
         /// The port.
         port: u16,
@@ -44,10 +44,10 @@ pub enum HttpError {
         why: io::Error,
     },
     /// Another process uses this storage.
-    #[error("another replica keeps its storage in this directory: each needs one of its own")]
+    #[error("another replica is using this directory. Start each replica in its own directory")]
     InUse,
     /// Storage or sockets failed.
-    #[error("the program cannot go on: {0}")]
+    #[error("I/O error: {0}")]
     Io(#[from] io::Error),
 }
 

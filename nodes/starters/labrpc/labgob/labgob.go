@@ -1,4 +1,4 @@
-// Package labgob is encoding/gob under the names of the course.
+// Package labgob wraps encoding/gob with the names that the course uses.
 package labgob
 
 import "encoding/gob"

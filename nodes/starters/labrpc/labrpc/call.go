@@ -9,22 +9,22 @@ import (
 	"time"
 )
 
-// ClientEnd is the way to one node.
+// ClientEnd is an endpoint for calling one node.
 type ClientEnd struct {
 	network *Network
 	dest    string
 }
 
-// MakeEnd returns the way to the node with this name.
+// MakeEnd returns the endpoint for the named node.
 func (n *Network) MakeEnd(dest string) *ClientEnd { return &ClientEnd{n, dest} }
 
 // Call runs a method such as "Raft.AppendEntries" on the other node and waits for its reply. It
-// returns false if none came in time; the method may have run all the same. Arguments and reply
-// travel as gob, in the field `wire`. The other fields of a message are only for reading.
+// returns false on a timeout, in which case the method may still have run. The arguments and the
+// reply are gob-encoded in the `wire` field. The other fields of the message are informational.
 func (e *ClientEnd) Call(method string, args interface{}, reply interface{}) bool {
 	n := e.network
 	wire := encode(args)
-	// Decoded again, because args may share memory with a log that changes meanwhile.
+	// Decode a copy, because args may share memory with a log that changes concurrently.
 	body := n.showCall(method, decode(wire, reflect.TypeOf(args)))
 	id, replied := n.expect()
 	body["msg_id"], body["rpc"], body["wire"] = id, method, wire
@@ -44,22 +44,22 @@ func (e *ClientEnd) Call(method string, args interface{}, reply interface{}) boo
 // Service is an object whose methods other nodes call.
 type Service struct {
 	receiver reflect.Value
-	// isFigure2 is whether its calls are shown as the messages of the workload `raft`.
+	// isFigure2 reports whether calls are shown as messages of the `raft` workload.
 	isFigure2 bool
 }
 
-// MakeService offers the methods of the form `func (r *T) Name(args A, reply *R)`.
+// MakeService exposes the methods of the form `func (r *T) Name(args A, reply *R)`.
 func MakeService(receiver interface{}) *Service {
 	service := &Service{receiver: reflect.ValueOf(receiver)}
 	err := service.matchFigure2()
 	if err != nil {
-		log.Printf("labrpc: Raft's rules cannot read these calls; test with -w lin-kv: %v", err)
+		log.Printf("labrpc: the raft workload cannot check these RPCs (%v). Test with -w lin-kv instead.", err)
 	}
 	service.isFigure2 = err == nil
 	return service
 }
 
-// AddService sets the node's service. It must be there before the first call arrives.
+// AddService sets the node's service. Call it before the first RPC arrives.
 func (n *Network) AddService(service *Service) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

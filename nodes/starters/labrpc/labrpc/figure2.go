@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// shape is a call of Figure 2 in the Raft paper, in the names of the workload `raft`.
+// shape describes an RPC from Figure 2 of the Raft paper, using the names of the `raft` workload.
 type shape struct {
 	method, message string
 	args, reply     []string
@@ -25,14 +25,14 @@ var figure2 = []shape{
 	},
 }
 
-// matchFigure2 returns what keeps the calls from being those of Figure 2. It is all or nothing:
-// rules that saw entries but no votes would accuse a right leader. A further argument counts
-// against it, since it may change the meaning of a call, as a flag for pre-votes does.
+// matchFigure2 fails unless all RPCs match Figure 2. A partial match is not enough, since checks
+// that saw entries but no votes would fail a correct leader. An extra argument is also a mismatch,
+// because it may change the meaning of a call, as a pre-vote flag does.
 func (s *Service) matchFigure2() error {
 	for _, shape := range figure2 {
 		handler, found := s.handler(shape.method)
 		if !found {
-			return fmt.Errorf("there is no method %s", shape.method)
+			return fmt.Errorf("method %s not found", shape.method)
 		}
 		args, reply := handler.Type().In(0), handler.Type().In(1)
 		if err := match(args, shape.args); err != nil {
@@ -43,14 +43,14 @@ func (s *Service) matchFigure2() error {
 		}
 		for _, field := range exported(args) {
 			if nameIn(shape.args, field) == "" {
-				return fmt.Errorf("%v has %s, which Figure 2 has not", args, field.Name)
+				return fmt.Errorf("%v has the field %s, which is not in Figure 2", args, field.Name)
 			}
 		}
 	}
 	return nil
 }
 
-// match demands one field of the right type for each name.
+// match requires one field of the correct type for each name.
 func match(t reflect.Type, names []string) error {
 	for _, name := range names {
 		count := 0
@@ -60,7 +60,7 @@ func match(t reflect.Type, names []string) error {
 			}
 		}
 		if count != 1 {
-			return fmt.Errorf("%v has no field like %s of Figure 2", t, name)
+			return fmt.Errorf("%v has no field that matches %s in Figure 2", t, name)
 		}
 	}
 	return nil
@@ -76,10 +76,10 @@ func fits(name string, t reflect.Type) bool {
 	return reflect.Int <= t.Kind() && t.Kind() <= reflect.Uint64
 }
 
-// entry is what the rules need of a log entry, besides its command.
+// entry lists the fields that the checks need from a log entry, besides its command.
 var entry = []string{"term"}
 
-// nameIn returns the one of the names that a field has, in any case and without underscores.
+// nameIn returns the name that matches a field, ignoring case and underscores.
 func nameIn(names []string, field reflect.StructField) string {
 	plain := strings.NewReplacer("_", "", "commitindex", "commit")
 	own := plain.Replace(strings.ToLower(field.Name))
@@ -91,7 +91,7 @@ func nameIn(names []string, field reflect.StructField) string {
 	return ""
 }
 
-// exported returns the fields of a struct that gob carries.
+// exported returns the struct fields that gob encodes.
 func exported(t reflect.Type) (fields []reflect.StructField) {
 	for t.Kind() == reflect.Ptr {
 		t = t.Elem()

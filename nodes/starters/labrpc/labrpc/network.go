@@ -1,4 +1,4 @@
-// Package labrpc carries remote procedure calls as Splitbrain's messages: a line of JSON each, on
+// Package labrpc sends remote procedure calls as Splitbrain messages: one line of JSON each, on
 // stdin and stdout.
 package labrpc
 
@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// Message is a line of stdin.
+// Message is one line of stdin.
 type Message struct {
 	Src  string
 	Body json.RawMessage
 }
 
-// Fields are the body of a message that is sent.
+// Fields is the body of an outgoing message.
 type Fields map[string]interface{}
 
-// header is what this package reads of a body.
+// header holds the body fields that this package reads.
 type header struct {
 	MsgID     int64  `json:"msg_id"`
 	InReplyTo int64  `json:"in_reply_to"`
@@ -45,7 +45,7 @@ type Network struct {
 
 var stdout = claimStdout()
 
-// claimStdout keeps stdout for messages. Whatever else is printed goes to stderr from here on.
+// claimStdout reserves stdout for messages, and redirects all other output to stderr.
 func claimStdout() *os.File {
 	fd, err := syscall.Dup(1)
 	if err == nil {
@@ -61,8 +61,8 @@ func check(err error) {
 	}
 }
 
-// MakeNetwork begins a life of this node. Lives are counted by the length of a file, and each has
-// its own range of msg_id: a late reply to a killed process must not pass for that of a new call.
+// MakeNetwork creates the network for this process. The length of a file counts restarts, and each
+// gets its own msg_id range, so a late reply to a killed process cannot match a new call.
 func MakeNetwork() *Network {
 	lives, err := os.OpenFile("lives", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	check(err)
@@ -78,13 +78,13 @@ func MakeNetwork() *Network {
 func (n *Network) Send(dest string, body interface{}) {
 	line, err := json.Marshal(Fields{"src": n.ID, "dest": dest, "body": body})
 	check(err)
-	_, err = stdout.Write(append(line, '\n')) // os.File lets one Write finish before the next
+	_, err = stdout.Write(append(line, '\n')) // os.File serializes concurrent writes
 	check(err)
 }
 
-// Run serves calls and replies until stdin ends. Other messages go to handle, one after the other.
+// Run serves calls and replies until stdin is closed. It passes other messages to handle, in order.
 func (n *Network) Run(handle func(Message)) {
-	// Go polls a file that does not block. A blocking read would hold up goroutines that are ready.
+	// Go polls non-blocking files. A blocking read would stall goroutines that are ready to run.
 	check(syscall.SetNonblock(0, true))
 	lines := json.NewDecoder(os.NewFile(0, "stdin"))
 	for lines.More() {
@@ -105,7 +105,7 @@ func (n *Network) Run(handle func(Message)) {
 	}
 }
 
-// expect numbers a call, and returns where its reply will arrive.
+// expect assigns an ID to a call, and returns the channel for its reply.
 func (n *Network) expect() (int64, chan []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -114,7 +114,7 @@ func (n *Network) expect() (int64, chan []byte) {
 	return n.lastID, n.waiting[n.lastID]
 }
 
-// forget ends the wait for a reply. The result is nil if it has ended before.
+// forget stops waiting for a reply and returns its channel, or nil if the call is not pending.
 func (n *Network) forget(id int64) chan []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()

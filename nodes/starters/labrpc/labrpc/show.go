@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// shapeOf returns how a method is shown: as in Figure 2, or with its own names.
+// shapeOf returns the names used to display a method: those of Figure 2, or its own.
 func (n *Network) shapeOf(method string) shape {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -33,8 +33,8 @@ func (n *Network) showReply(method string, reply reflect.Value) Fields {
 	return body
 }
 
-// show returns the fields of a struct, under the given names where they have one. The others keep
-// their capital, so they cannot be taken for a field of the protocol.
+// show returns the fields of a struct, renamed if they match one of the given names. Other fields
+// stay capitalized, so they cannot be confused with protocol fields.
 func (n *Network) show(value reflect.Value, names []string) Fields {
 	body := Fields{}
 	for _, field := range exported(value.Type()) {
@@ -53,7 +53,7 @@ func (n *Network) show(value reflect.Value, names []string) Fields {
 	return body
 }
 
-// number returns an integer or a bool without the methods of its type, such as MarshalJSON.
+// number converts an integer or a bool to its base type, dropping methods such as MarshalJSON.
 func number(value reflect.Value) interface{} {
 	if value.Kind() == reflect.Bool {
 		return value.Bool()
@@ -69,7 +69,7 @@ func (n *Network) nodeName(value reflect.Value) interface{} {
 }
 
 // showEntries returns the term and the command of each entry. The command is the field of type
-// interface{}; other fields may differ between copies of one entry, and are left out.
+// interface{}. Other fields may differ between replicas, so they are omitted.
 func showEntries(entries reflect.Value) []Fields {
 	shown := make([]Fields, entries.Len())
 	for i := range shown {
@@ -89,7 +89,7 @@ func showEntries(entries reflect.Value) []Fields {
 	return shown
 }
 
-// readable returns a value as JSON. The commands of the store are JSON already.
+// readable returns a value as JSON. The store's commands are already JSON.
 func readable(value interface{}) interface{} {
 	switch value := value.(type) {
 	case []byte:
@@ -106,13 +106,13 @@ func readable(value interface{}) interface{} {
 	return json.RawMessage(text)
 }
 
-// Reports cut the middle out of a long message, so `wire` stands there. All other fields follow it.
+// Reports elide the middle of a long message, so `wire` goes there. All other fields follow it.
 var order = []string{
 	"type", "term", "vote_granted", "success", "last_log_index", "last_log_term", "prev_log_index",
 	"prev_log_term", "leader_commit", "msg_id", "in_reply_to", "rpc", "leader_id", "wire",
 }
 
-// MarshalJSON writes the fields in that order, and the others by name.
+// MarshalJSON writes the fields in that order, then the remaining fields sorted by name.
 func (f Fields) MarshalJSON() ([]byte, error) {
 	var parts []string
 	rest := map[string]interface{}{}

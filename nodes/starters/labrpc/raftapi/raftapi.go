@@ -1,7 +1,7 @@
-// Package raftapi has the types between a Raft and its service, in the layout since 2025.
+// Package raftapi defines the types shared by Raft and its service, as in the labs since 2025.
 package raftapi
 
-// Raft is what Make returns. Kill is left out: a node ends with its process.
+// Raft is the interface that Make returns. It omits Kill, because a node stops with its process.
 type Raft interface {
 	Start(command interface{}) (index int, term int, isLeader bool)
 	GetState() (term int, isLeader bool)

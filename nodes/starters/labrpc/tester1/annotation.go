@@ -1,4 +1,4 @@
-// Package tester has what a Raft uses of the course's tester: the Persister, and annotations.
+// Package tester has the parts of the course's tester that Raft uses: Persister and annotations.
 package tester
 
 import "log"

@@ -7,16 +7,16 @@ import (
 	"sync"
 )
 
-// Persister keeps the state of a Raft and its snapshot in one file, so that a kill leaves both old
-// or both new: the length of the state in 8 bytes, the state, the snapshot. It has the methods of
-// all years.
+// Persister stores the Raft state and the snapshot in one file, to update both atomically.
+// The file holds the length of the state (8 bytes), the state, and the snapshot. Persister has the
+// methods from every version of the course.
 type Persister struct {
 	mu                  sync.Mutex
 	path                string
 	raftstate, snapshot []byte // some solutions read these, so they have the course's names
 }
 
-// Open reads what an earlier life of this node has saved, if there was one.
+// Open loads the data that this node saved before a restart, if any.
 func (p *Persister) Open(path string) {
 	p.path = path
 	data, err := os.ReadFile(path)
@@ -28,7 +28,7 @@ func (p *Persister) Open(path string) {
 	}
 }
 
-// write replaces the file. A kill ends the process and not the machine, so there is no fsync.
+// write replaces the file. A kill stops the process, not the machine, so fsync is not needed.
 func (p *Persister) write(state, snapshot []byte) {
 	data := make([]byte, 8, 8+len(state)+len(snapshot))
 	binary.BigEndian.PutUint64(data, uint64(len(state)))
@@ -43,14 +43,14 @@ func (p *Persister) write(state, snapshot []byte) {
 	p.raftstate, p.snapshot = data[8:8+len(state)], data[8+len(state):]
 }
 
-// Save replaces state and snapshot.
+// Save replaces the state and the snapshot.
 func (p *Persister) Save(state, snapshot []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.write(state, snapshot)
 }
 
-// SaveStateAndSnapshot is the name of Save until 2022.
+// SaveStateAndSnapshot was the name of Save until 2022.
 func (p *Persister) SaveStateAndSnapshot(state, snapshot []byte) { p.Save(state, snapshot) }
 
 // SaveRaftState replaces the state and keeps the snapshot.
@@ -60,7 +60,7 @@ func (p *Persister) SaveRaftState(state []byte) {
 	p.write(state, p.snapshot)
 }
 
-// saved returns bytes that are never written again.
+// saved returns the stored bytes, which are never modified afterward.
 func (p *Persister) saved() (state, snapshot []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -79,13 +79,13 @@ func (p *Persister) ReadSnapshot() []byte {
 	return append([]byte{}, snapshot...)
 }
 
-// RaftStateSize is in bytes.
+// RaftStateSize returns the size of the state in bytes.
 func (p *Persister) RaftStateSize() int {
 	state, _ := p.saved()
 	return len(state)
 }
 
-// SnapshotSize is in bytes.
+// SnapshotSize returns the size of the snapshot in bytes.
 func (p *Persister) SnapshotSize() int {
 	_, snapshot := p.saved()
 	return len(snapshot)

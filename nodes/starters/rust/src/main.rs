@@ -1,13 +1,13 @@
-//! A node for {{workload}}. It answers init, and nothing else yet.
+//! A node for {{workload}}. So far, it only handles init.
 
 use serde_json::{json, Value};
 use std::io::{self, BufRead, Write};
 
 #[derive(Default)]
 struct Node {
-    /// Who this node is, known after init.
+    /// This node's ID, set by init.
     id: String,
-    /// All nodes, this one too.
+    /// All node IDs, including this one.
     ids: Vec<String>,
     next_msg_id: u64,
 }
@@ -19,11 +19,11 @@ impl Node {
         self.next_msg_id += 1;
         let mut out = io::stdout().lock();
         writeln!(out, "{}", json!({"src": self.id, "dest": dest, "body": body}))?;
-        // Without flush the line may stay in a buffer and nobody ever sees it.
+        // Without flush, the message may stay in a buffer and never be sent.
         out.flush()
     }
 
-    /// Answers a request; in_reply_to says which one.
+    /// Responds to a request, setting in_reply_to to the request's msg_id.
     fn reply(&mut self, request: &Value, mut body: Value) -> io::Result<()> {
         body["in_reply_to"] = request["body"]["msg_id"].clone();
         self.send(&request["src"], body)
@@ -35,13 +35,13 @@ impl Node {
             "init" => {
                 self.id = body["node_id"].as_str().unwrap_or_default().to_owned();
                 self.ids = serde_json::from_value(body["node_ids"].clone())?;
-                // stdout belongs to the messages; this goes to stderr.
-                eprintln!("I am {} of {:?}", self.id, self.ids);
+                // Log to stderr, because stdout is reserved for messages.
+                eprintln!("Initialized {}, cluster: {:?}", self.id, self.ids);
                 self.reply(message, json!({"type": "init_ok"}))
             }
-            // Add the requests of {{workload}} here, each with an arm:
+            // Add a match arm here for each {{workload}} request:
             // {{rpcs}}
-            _ if body.get("in_reply_to").is_some() => Ok(()), // an answer to something we sent
+            _ if body.get("in_reply_to").is_some() => Ok(()), // a response to one of our requests
             _ if body.get("msg_id").is_none() => Ok(()),
             other => {
                 let text = format!("this node does not know {other}");

@@ -14,13 +14,19 @@ impl Report {
     #[must_use]
     pub fn to_gradescope(&self) -> String {
         let test = |(case, number): (&Case, u32)| {
+            let output = format!(
+                "{}: {}\n\n{}",
+                case.verdict.label(),
+                case.note,
+                case.details
+            );
             json!({
                 "name": case.name,
                 "number": number.to_string(),
                 "score": case.points,
                 "max_score": case.max_points,
                 "status": if case.verdict == Verdict::Valid { "passed" } else { "failed" },
-                "output": format!("{}: {}\n\n{}", case.verdict, case.note, case.details).trim_end(),
+                "output": output.trim_end(),
                 "visibility": case.visibility.as_deref().unwrap_or("visible"),
                 "extra_data": {"verdict": case.verdict, "replay": case.replay},
             })

@@ -215,7 +215,7 @@ impl Report {
                 .find(|(_, cell)| **cell == one.cell)
                 .map(|(number, _)| records.of_cell(number));
             let note = format!(
-                "{} of {} runs failed; {}",
+                "{} of {} runs failed: {}",
                 one.invalid,
                 one.runs,
                 one.note()
@@ -228,7 +228,7 @@ impl Report {
             let note = if campaign.void {
                 &campaign.summary
             } else {
-                note.trim_end_matches("; ")
+                note.trim_end_matches(": ")
             };
             Case {
                 flaky: one.flaky > 0,

@@ -80,11 +80,11 @@ impl Report {
     /// A table, and the first failures with a diagram of their messages, in at most this size.
     #[must_use]
     pub fn to_markdown(&self, most_bytes: usize) -> String {
-        const CUT: &str = "\nThe rest is left out.\n\n";
+        const CUT: &str = "\nOutput truncated.\n\n";
         let (name, summary) = (escaped(&self.name), escaped(&self.summary));
         let head = format!(
             "## {name}: {}\n\n{summary}\n\n| name | result | points | note |\n|---|---|--:|---|\n",
-            self.verdict
+            self.verdict.label()
         );
         let rows = self.cases.iter().map(|case| {
             let Case {
@@ -94,8 +94,9 @@ impl Report {
                 ..
             } = case;
             format!(
-                "| {} | {verdict} | {points} / {max_points} | {} |\n",
+                "| {} | {} | {points} / {max_points} | {} |\n",
                 escaped(&case.name),
+                verdict.label(),
                 escaped(&case.note)
             )
         });

@@ -26,16 +26,20 @@ pub fn campaign_page(
         campaign.name.clone(),
         counted(programs.len() as u64, "program"),
     ];
-    let cells = campaign.cells.iter().map(|one| html! {
-        (named(one))
-        td { (badge(one.verdict)) }
-        td.number { (one.invalid) " / " (one.runs) }
-        td.wide {
-            (one.note())
-            @for failure in &one.failures {
-                div.soft {
-                    a href=(links.to(format!("{RUNS}/{}", failure.id))) { "seed " (failure.seed) }
-                    " " (coded(&failure.summary))
+    let cells = campaign.cells.iter().map(|one| {
+        html! {
+            (named(one))
+            td { (badge(one.verdict)) }
+            td.number { (one.invalid) " / " (one.runs) }
+            td.wide {
+                (one.note())
+                @for failure in &one.failures {
+                    div.soft {
+                        a href=(links.to(format!("{RUNS}/{}", failure.id))) {
+                            "seed " (crate::seed::display(&failure.seed))
+                        }
+                        " " (coded(&failure.summary))
+                    }
                 }
             }
         }
@@ -44,8 +48,8 @@ pub fn campaign_page(
         html! {
             th scope="row" { (control.program) }
             td { (control.workload) }
-            td { @if control.must_fail { "fail" } @else { "pass" } }
-            td { (control.behaves.map_or("not known yet", |did| if did { "yes" } else { "no" })) }
+            td { @if control.must_fail { "FAIL" } @else { "PASS" } }
+            td { (control.behaves.map_or("undecided", |did| if did { "yes" } else { "no" })) }
         }
     });
     let body = html! {
@@ -55,10 +59,13 @@ pub fn campaign_page(
             (matrix(records))
             (table("Programs", &["program", "workload", "result", "failed", "first failures"], cells))
             (extremes(campaign, records))
-            (table("Controls", &["program", "workload", "must", "did it"], controls))
+            (table("Self-checks", &["program", "workload", "expected", "as expected"], controls))
         }
     };
-    page(&format!("{}: {}", campaign.verdict, campaign.name), &body)
+    page(
+        &format!("{}: {}", campaign.verdict.label(), campaign.name),
+        &body,
+    )
 }
 
 fn named(one: &CellResult) -> Markup {
@@ -95,13 +102,13 @@ fn matrix(records: &Records) -> Markup {
                 @if let Some([failed, all]) = row.get(fault) {
                     @let percent = (100 * failed).div_ceil(*all);
                     td.rate style={ "--rate:" (percent) } {
-                        b { (percent) " %" } br; (failed) " of " (all)
+                        b { (percent) "%" } br; (failed) " of " (all)
                     }
                 } @else { td.soft { "not run" } }
             }
         }
     });
-    table("Failure rates with each fault on", &head, rows)
+    table("Failure rate by fault", &head, rows)
 }
 
 fn news(campaign: &CampaignDocument, previous: &CampaignDocument, links: &Links) -> Markup {
@@ -131,11 +138,11 @@ fn news(campaign: &CampaignDocument, previous: &CampaignDocument, links: &Links)
         });
     match rows.clone().next() {
         Some(_) => table(
-            "New since last time",
+            "New failures since the previous campaign",
             &["program", "workload", "cause"],
             rows,
         ),
-        None => html! { p { "No failure is new since last time." } },
+        None => html! { p { "No new failures since the previous campaign." } },
     }
 }
 
@@ -153,13 +160,13 @@ fn extremes(campaign: &CampaignDocument, records: &Records) -> Markup {
         html! {
             th scope="row" { (cell.program) }
             td { (cell.label()) }
-            td { (run.seed) }
+            td { (crate::seed::display(&run.seed)) }
             td { (run.faults.join(", ")) }
             td.number { (run.wall_ms) " ms" }
         }
     });
     html! {
-        (table("Flakiest", &["program", "workload", "failures that did not repeat"], flaky))
+        (table("Flaky failures", &["program", "workload", "not reproduced on retry"], flaky))
         (table("Slowest runs", &["program", "workload", "seed", "faults", "time"], slow))
     }
 }

@@ -87,6 +87,10 @@ pub(super) fn packed(trace: &Trace) -> String {
         "request",
         ops().map(|op| op.messages[0].unwrap_or(u64::MAX)),
     );
+    out.differences(
+        "response",
+        ops().map(|op| op.messages[1].unwrap_or(u64::MAX)),
+    );
     out.dictionary("process", ops().map(|op| &op.process));
     out.dictionary("key", ops().map(|op| &op.key));
     out.plain("text", ops().map(Op::text));

@@ -53,13 +53,12 @@ pub(super) fn page(title: &str, body: &Markup) -> String {
 /// What the page is about, and the verdict with its first sentence; further ones are smaller.
 pub(super) fn headline(about: &[String], verdict: Verdict, text: &str) -> Markup {
     let (first, rest) = text.split_at(text.find(". ").map_or(text.len(), |at| at + 1));
-    // Such as "(48 more)".
-    let is_count = rest.starts_with(" (") && rest.len() < 20;
-    let word = verdict.word();
+    // Such as "(48 more anomalies)".
+    let is_count = rest.starts_with(" (") && rest.ends_with(')') && rest.len() < 40;
     html! {
         p.about { @for fact in about { span { (shorten(fact, 160)) } " " } }
         h1.long[first.len() > 110] {
-            span class=(word) { (word[..1].to_uppercase()) (word[1..]) ": " }
+            span class=(verdict.word()) { (verdict.label()) ": " }
             (coded(&beginning(first, 300)))
             @if is_count { span.soft { (rest) } }
         }
@@ -74,7 +73,7 @@ pub(super) fn command(text: &str) -> Markup {
 
 /// A verdict as a sign and a word, so that colour is not its only mark.
 pub(super) fn badge(verdict: Verdict) -> Markup {
-    html! { span class={ "badge " (verdict.word()) } { (verdict.word()) } }
+    html! { span class={ "badge " (verdict.word()) } { (verdict.label()) } }
 }
 
 /// A table under a heading; it scrolls by itself on a narrow screen.

@@ -39,7 +39,7 @@ pub fn grade_page(grade: &GradeDocument, links: &Links) -> String {
         div.text {
             (headline(&about, grade.verdict, &points))
             (command(&grade.replay))
-            (table("Items", &["item", "result", "points", "what it demands", "runs"], rows))
+            (table("Items", &["item", "result", "points", "description", "runs"], rows))
             @for cause in causes_of(grade) { (lost(&cause, links)) }
         }
     };
@@ -75,8 +75,8 @@ fn runs(item: &ItemResult, below: &Path, links: &Links) -> Markup {
         @for inner in &item.items { (runs(inner, &dir, links)) }
         @for run in item.runs.iter().filter(|_| item.items.is_empty()) {
             @let address = links.to(place(&run.run_dir, &run.seed));
-            a class={ "badge " (run.verdict) } href=(address) title=(run.verdict) {
-                "seed " (run.seed)
+            a class={ "badge " (run.verdict) } href=(address) title=(run.verdict.label()) {
+                "seed " (crate::seed::display(&run.seed))
             }
             " "
         }
@@ -108,7 +108,8 @@ pub fn class_page(class: &ClassDocument, links: &Links) -> String {
             th scope="row" { (link(&one.name)) }
             td.number { b { (one.grade.points) } " / " (one.grade.max_points) }
             @for item in &one.grade.items {
-                td { span class={ "badge " (item.verdict) } title=(item.verdict) { (item.points) } }
+                @let label = item.verdict.label();
+                td { span class={ "badge " (item.verdict) } title=(label) { (item.points) } }
             }
             td.wide.soft { (crate::quote::beginning(&one.first_failure(), 90)) }
         }
@@ -117,9 +118,9 @@ pub fn class_page(class: &ClassDocument, links: &Links) -> String {
         div.text {
             p.about { span { (class.suite) } }
             h1 { (class.summary()) }
-            (table("Mistakes", &["students", "mistake", "for example"], mistakes))
+            (table("Failures by cause", &["submissions", "cause", "example"], mistakes))
             (table("Submissions", &head, rows))
         }
     };
-    page(&format!("{}: the class", class.suite), &body)
+    page(&format!("{}: class results", class.suite), &body)
 }

@@ -9,7 +9,8 @@ use crate::document::CheckDocument;
 use crate::document::check::Violation;
 use crate::quote::shorten;
 use crate::render::sentences::{
-    causes, clipped, coverage, finding, level_rows, of_key, staleness, steps, strongest, undecided,
+    LEVEL_COLUMNS, clipped, coverage, explain_commands, finding, level_rows, of_key, operation,
+    staleness, steps, strongest, undecided,
 };
 use crate::render::text::counted;
 use crate::render::timeline::svg;
@@ -21,7 +22,7 @@ const MAX_SHOWN: usize = 3;
 const MAX_BYTES: usize = 150_000;
 /// Maximum number of operations listed per violation.
 const MAX_OPS: usize = 24;
-/// Maximum length of an operation in characters.
+/// Maximum length of the file name in the title, in characters.
 const MAX_CHARS: usize = 160;
 
 /// The page of a history: the viewer of its operations, and each violation in steps. The text has
@@ -32,7 +33,7 @@ pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
     let whole = Some(explanation(check, MAX_SHOWN)).filter(|text| text.0.len() <= MAX_BYTES);
     let about = [
         check.file.clone(),
-        format!("judged as {}", check.model),
+        format!("model: {}", check.model),
         counted(check.operations, "operation"),
         counted(check.objects, "object"),
     ];
@@ -42,7 +43,11 @@ pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
         div.text { (whole.unwrap_or_else(|| explanation(check, 1))) }
     };
     page(
-        &format!("{}: {}", check.verdict, shorten(&check.file, MAX_CHARS)),
+        &format!(
+            "{}: {}",
+            check.verdict.label(),
+            shorten(&check.file, MAX_CHARS)
+        ),
         &body,
     )
 }
@@ -55,26 +60,33 @@ fn explanation(check: &CheckDocument, shown: usize) -> Markup {
     html! {
         @if !is_summed_up { p { (check.summary) } }
         @if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
-            p { "Not all of the file was judged: " (coded(&clipped(error))) }
+            p { "Only part of the file was checked: " (coded(&clipped(error))) }
         }
         @for violation in shown { (violation_of(violation, is_summed_up)) }
-        @if more > 0 { p { (more) " more violations are in the JSON document." } }
-        @if let Some(causes) = causes(shown) { p { (coded(&causes)) } }
+        @if more > 0 { (omitted(more, "more violation")) }
+        @for command in explain_commands(shown) {
+            p { "For common causes, run " code { (command) } "." }
+        }
         @for object in check.undecided.iter().take(MAX_SHOWN) { p { (coded(&undecided(object))) } }
         @if !check.levels.is_empty() { (levels_of(check)) }
         @if check.verdict == Verdict::Valid { p.soft { (coverage(check)) } }
     }
 }
 
+fn omitted(count: usize, noun: &str) -> Markup {
+    let rest = counted(count as u64, noun);
+    html! { p.soft { "Use " code { "--format json" } " to see " (rest) "." } }
+}
+
 fn levels_of(check: &CheckDocument) -> Markup {
     html! {
         section {
-            h2 { "What it promises all the same" }
+            h2 { "Consistency levels" }
             p { (strongest(check)) }
             details {
-                summary { "All promises" }
+                summary { "Show all consistency levels" }
                 table {
-                    tr { th { "level" } th { "holds" } th { "what it promises, or why it does not hold" } }
+                    tr { @for title in LEVEL_COLUMNS { th { (title) } } }
                     @for (row, why) in level_rows(check) {
                         tr { td { (row.level) } td { (badge(row.verdict)) } td { (why) } }
                     }
@@ -100,14 +112,14 @@ fn violation_of(violation: &Violation, has_summary: bool) -> Markup {
 fn table(violation: &Violation) -> Markup {
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
     html! {
-        @if hidden > 0 { p.soft { (hidden) " earlier operations are in the JSON document." } }
+        @if hidden > 0 { (omitted(hidden, "earlier operation")) }
         table {
-            tr { th { "lines" } th { "process" } th { "operation" } }
+            tr { th { "op" } th { "process" } th { "operation" } }
             @for op in &violation.ops[hidden..] {
                 tr class=(if op.is_told { "told" } else { "" }) {
-                    td { (op.line) "–" @if let Some(end) = op.end_line { (end) } }
+                    td { (op.line) }
                     td { (op.process) }
-                    td { (shorten(&op.op, MAX_CHARS)) }
+                    td { (operation(op)) }
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! The page of a run: the verdict, the checks, and the viewer at the wrong moment.
+//! The page of a run: the verdict, the checks, and the viewer at the point of failure.
 
 use std::collections::BTreeSet;
 
@@ -20,24 +20,30 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
         run.workload.clone(),
         run.bin.join(" "),
         counted(run.nodes.len() as u64, "node"),
-        format!("seed {}", run.seed),
+        format!("seed {}", crate::seed::display(&run.seed)),
         format!(
-            "{:.1} s, {} time",
+            "{:.1} s, determinism: {}",
             stats.virtual_s.unwrap_or(stats.wall_s),
             run.level.word()
         ),
         format!("sandbox: {}", run.confinement),
     ];
     let messages = match &stats.links {
+        Some(links) if links.requests == 1 => ("1".to_owned(), "HTTP request"),
         Some(links) => (links.requests.to_string(), "HTTP requests"),
-        None => (format!("{:.1}", stats.messages.per_op), "messages for each"),
+        None => (format!("{:.1}", stats.messages.per_op), "messages per op"),
     };
     let latency = match stats.latency_ms.p50 {
         ..0.1 => "< 0.1 ms".to_owned(),
         median_ms => milliseconds(median_ms),
     };
+    let operations = if stats.ops.invoked == 1 {
+        "operation"
+    } else {
+        "operations"
+    };
     let figures = [
-        (stats.ops.invoked.to_string(), "operations"),
+        (stats.ops.invoked.to_string(), operations),
         (stats.during_faults.to_string(), "during faults"),
         messages,
         (latency, "median latency"),
@@ -63,7 +69,12 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
         (viewer(trace))
     };
     page(
-        &format!("{}: {}, seed {}", run.verdict, run.workload, run.seed),
+        &format!(
+            "{}: {}, seed {}",
+            run.verdict.label(),
+            run.workload,
+            crate::seed::display(&run.seed)
+        ),
         &body,
     )
 }

@@ -1,10 +1,14 @@
 //! The first page of `serve`.
 
+use checker::Verdict;
 use maud::html;
 
-use super::frame::{Links, page, table};
+use super::frame::{Links, badge, page, table};
 use crate::quote::{beginning, shorten};
+use crate::render::text::counted;
 use crate::store::Listed;
+
+const VERDICTS: [Verdict; 3] = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid];
 
 /// The newest runs of a store, of `count` in all, and its gradings and campaigns: each with its
 /// path, and with how much of how much is done if it is under way.
@@ -17,31 +21,36 @@ pub fn store_page(groups: &[(String, Option<[usize; 2]>)], runs: &[Listed], coun
             td {
                 @if let Some([done, all]) = progress {
                     label { progress value=(done) max=(all) {} " " (done) " of " (all) }
-                } @else { "ended" }
+                } @else { "finished" }
             }
         }
     });
     let rows = runs.iter().rev().map(|run| {
+        let verdict = VERDICTS.into_iter().find(|one| one.word() == run.verdict);
         html! {
             th scope="row" {
                 @if run.seed.is_empty() { "unfinished" }
-                @else { a href=(links.to(&run.path)) { (run.workload) ", seed " (run.seed) } }
+                @else {
+                    a href=(links.to(&run.path)) {
+                        (run.workload) ", seed " (crate::seed::display(&run.seed))
+                    }
+                }
             }
             td { (shorten(&run.program, 60)) }
-            td { span class={ "badge " (run.verdict) } { (run.verdict) } }
+            td { (badge(verdict.unwrap_or(Verdict::Unknown))) }
             td.wide.soft { (beginning(&run.summary, 140)) }
         }
     });
     let body = html! {
         div.text {
             p.about { span { "Splitbrain" } }
-            h1 { (count) " runs" }
+            h1 { (counted(count.into(), "run")) }
             nav.names aria-label="Filter" {
                 a href="/" { "all" }
-                @for word in ["invalid", "unknown", "valid"] { " " a href={ "/?" (word) } { (word) } }
+                @for one in VERDICTS { " " a href={ "/?" (one.word()) } { (one.label()) } }
             }
-            (table("Campaigns and gradings", &["directory", "progress"], groups))
-            (table("Newest runs", &["run", "program", "result", "why"], rows))
+            (table("Campaigns and graded suites", &["directory", "progress"], groups))
+            (table("Recent runs", &["run", "program", "result", "summary"], rows))
         }
     };
     page("Splitbrain", &body)

@@ -3,6 +3,7 @@
 use maud::{Markup, PreEscaped, html};
 
 use super::data::packed;
+use crate::render::text::counted;
 use crate::trace::Trace;
 
 const STYLE: &str = include_str!("viewer.css");
@@ -16,30 +17,31 @@ const SCRIPT: &str = concat!(
     include_str!("script/panel.js"),
     include_str!("script/main.js"),
 );
-const KEYS: &str = "Keys: arrows step, Enter unfolds, n next anomaly, a all messages, o operations, \
-                    / find. In the strip, drag to zoom, or press + and −.";
+const KEYS: &str = "Keyboard: arrow keys to move, Enter to expand, n for the next anomaly, \
+                    a for all messages, o for operations, / to search. To zoom the timeline, \
+                    drag across it or press + and −.";
 
 /// The viewer of a trace.
 pub(super) fn viewer(trace: &Trace) -> Markup {
     html! {
         style { (PreEscaped(STYLE)) }
-        noscript { p.text { "Messages and operations are shown by a script, which is off." } }
+        noscript { p.text { "Enable JavaScript to view messages and operations." } }
         div #viewer hidden {
             div #time {
-                div #strip tabindex="0" role="slider" aria-label="Time in the run" {}
-                button #whole hidden { "Whole run" }
+                div #strip tabindex="0" role="slider" aria-label="Timeline" {}
+                button #whole hidden { "Reset zoom" }
             }
             div.split {
                 div #stage {
                     div #tools {
                         div #views role="group" aria-label="View" {
-                            button #folded { "What is wrong" }
+                            button #folded { "Evidence" }
                             button #all { "All messages" }
                             button #ops { "Operations" }
                         }
-                        input #find type="search" placeholder="Find a value" aria-label="Find";
+                        input #find type="search" placeholder="Search" aria-label="Search";
                         select #party aria-label="Participant" {}
-                        select #kind aria-label="Type of message" {}
+                        select #kind aria-label="Message type" {}
                         select #key aria-label="Key" {}
                         span #count.soft role="status" {}
                     }
@@ -56,7 +58,8 @@ pub(super) fn viewer(trace: &Trace) -> Markup {
                     section #log {}
                     section.soft {
                         @if trace.left_out > 0 {
-                            p { (trace.left_out) " messages far from the evidence are left out." }
+                            @let omitted = counted(trace.left_out, "message");
+                            p { "This report omits " (omitted) " to limit its size." }
                         }
                         p { (KEYS) }
                     }

@@ -37,7 +37,8 @@ pub(in super::super) fn evidence_of(
     let mut text = super::run::join(sections.collect());
     let more = check.anomalies.len().saturating_sub(MAX_ANOMALIES);
     if more > 0 && !text.is_empty() {
-        text += &format!("  {} in verdict.json\n", counted_more(more));
+        let noun = if more == 1 { "anomaly" } else { "anomalies" };
+        text += &format!("  See verdict.json for {more} more {noun}.\n");
     }
     text
 }
@@ -72,10 +73,6 @@ fn section_of(check: &CheckResult, anomaly: &Anomaly, table: &str, style: Style)
         return String::new();
     }
     title_of(check, anomaly, style) + &summary + table
-}
-
-fn counted_more(n: usize) -> String {
-    format!("{n} more {}", if n == 1 { "is" } else { "are" })
 }
 
 fn title_of(check: &CheckResult, anomaly: &Anomaly, style: Style) -> String {
@@ -135,7 +132,7 @@ fn rows_of(anomaly: &Anomaly, evidence: &Evidence) -> Vec<Row> {
 
 fn table_of(mut rows: Vec<Row>, max_rows: usize, style: Style) -> String {
     omit_middle(&mut rows, max_rows);
-    let mut grid = Grid::new(&["line", "time", "from → to", "message"]).right(1);
+    let mut grid = Grid::new(&["op", "time", "from → to", "message"]).right(1);
     for row in rows {
         let time = row.shown_time();
         let what = Cell::new(row.tone, row.what);
@@ -154,7 +151,7 @@ fn omit_middle(rows: &mut Vec<Row>, max_rows: usize) {
         time: 0,
         op: GAP.to_owned(),
         route: GAP.to_owned(),
-        what: format!("{omitted} more messages in report.html"),
+        what: format!("{omitted} more messages in the HTML report"),
         tone: Tone::Faint,
         is_redundant: false,
     };
@@ -232,7 +229,7 @@ fn message_row(message: &QuotedMessage) -> Option<Row> {
     let body = shown(&message.body);
     let (what, tone) = match (steps("deliver").count(), steps("drop").next()) {
         (0, Some(drop)) => {
-            let why = drop.why.as_deref().unwrap_or("lost");
+            let why = checker::run::display_text(drop.why.as_deref().unwrap_or("lost"));
             (format!("{body} DROPPED: {why}"), Tone::Unsure)
         }
         (2.., _) => (format!("{body} DUPLICATED"), Tone::Unsure),

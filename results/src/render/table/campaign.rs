@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::super::style::{Style, Tone};
-use super::super::text::wrapped;
+use super::super::text::{footer_line, wrapped};
 use super::grid::{Cell, Grid};
 use super::run::join;
 use crate::campaign::{CampaignDir, CampaignDocument};
@@ -21,7 +21,7 @@ pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style:
         grid.push(vec![
             one.cell.program.as_str().into(),
             one.cell.label().into(),
-            Cell::new(Tone::of(one.verdict), one.verdict.word()),
+            Cell::new(Tone::of(one.verdict), one.verdict.label()),
             format!("{} / {}", one.invalid, one.runs).into(),
             one.note().into(),
         ]);
@@ -30,15 +30,13 @@ pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style:
                 &format!(
                     "{}, seed {}: {}",
                     one.cell.program,
-                    first.seed,
+                    crate::seed::display(&first.seed),
                     beginning(&first.summary, 300)
                 ),
                 style,
             );
-            let told = format!(
-                "{text}  splitbrain replay {}\n",
-                dir.run(&first.id).display()
-            );
+            let replay = format!("splitbrain replay {}", dir.run(&first.id).display());
+            let told = text + &footer_line("Replay:", &replay, style);
             causes
                 .entry((&one.cell.program, &first.cause))
                 .or_insert(told);
@@ -49,14 +47,14 @@ pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style:
         .iter()
         .filter(|control| control.behaves == Some(true))
         .count();
-    let controls = format!(
-        "{behaved} of {} controls have failed or passed as they must.",
-        campaign.controls.len()
-    );
-    let verdict = wrapped(
-        &format!("{}: {} {controls}", campaign.verdict, campaign.summary),
-        style,
-    );
+    let mut verdict = format!("{}: {}", campaign.verdict.label(), campaign.summary);
+    if !campaign.controls.is_empty() {
+        verdict += &format!(
+            " {behaved} of {} self-checks passed.",
+            campaign.controls.len()
+        );
+    }
+    let verdict = wrapped(&verdict, style);
     join(
         causes
             .into_values()

@@ -3,15 +3,15 @@
 use checker::Verdict;
 
 use super::super::sentences::{
-    causes, clipped, coverage, finding, level_rows, of_key, staleness, steps, strongest, undecided,
+    LEVEL_COLUMNS, clipped, coverage, explain_commands, finding, level_rows, located, operation,
+    staleness, steps, strongest, undecided,
 };
 use super::super::style::{Style, Tone};
-use super::super::text::{counted, paragraph};
+use super::super::text::{counted, footer_line, paragraph};
 use super::super::timeline::picture;
 use super::grid::{Cell, Grid};
 use crate::document::CheckDocument;
 use crate::document::check::Violation;
-use crate::quote::shorten;
 
 /// Maximum number of violations shown, one per object, and of undecided objects.
 const MAX_SHOWN: usize = 5;
@@ -19,15 +19,12 @@ const MAX_SHOWN: usize = 5;
 /// Maximum number of operations listed per violation.
 const MAX_OPS: usize = 20;
 
-/// Maximum length of an operation in characters.
-const MAX_CHARS: usize = 160;
-
 /// The report on a history: violations first, then the consistency levels that hold, then coverage.
 /// `in_detail` adds all levels, and the methods by which objects were decided.
 #[must_use]
 pub fn history_report(check: &CheckDocument, style: Style, in_detail: bool) -> String {
     let wrapped = |text: &str| paragraph(text, 0, style.columns());
-    let word = check.verdict.word();
+    let word = check.verdict.label();
     let (finding, is_summed_up) = finding(check);
     let painted = style.paint(Tone::of(check.verdict), word);
     let mut text = wrapped(&format!("{word}: {finding}")).replacen(word, &painted, 1);
@@ -37,11 +34,16 @@ pub fn history_report(check: &CheckDocument, style: Style, in_detail: bool) -> S
         text += &violation_of(violation, is_summed_up, style);
     }
     if check.violations.len() > MAX_SHOWN {
-        let more = check.violations.len() - MAX_SHOWN;
-        text += &wrapped(&format!("\n{more} more with --format json"));
+        let more = counted(
+            (check.violations.len() - MAX_SHOWN) as u64,
+            "more violation",
+        );
+        text += &wrapped(&format!("\nUse --format json to see {more}."));
     }
-    if let Some(causes) = causes(&check.violations[..check.violations.len().min(MAX_SHOWN)]) {
-        text += &format!("\n{}", wrapped(&causes));
+    let commands = explain_commands(&check.violations[..check.violations.len().min(MAX_SHOWN)]);
+    text += if commands.is_empty() { "" } else { "\n" };
+    for command in commands {
+        text += &footer_line("Explain:", &command, style);
     }
     for object in check.undecided.iter().take(MAX_SHOWN) {
         text += &format!("\n{}", wrapped(&undecided(object)));
@@ -59,12 +61,12 @@ fn meaning_of(check: &CheckDocument, is_summed_up: bool, in_detail: bool, style:
     }
     if !check.levels.is_empty() {
         sentences.push(strongest(check));
-        let more = "`-v` shows all promises.".to_owned();
+        let more = "Use `-v` to see all consistency levels.".to_owned();
         sentences.extend((!in_detail && !check.strongest.is_empty()).then_some(more));
     }
     if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
         let error = clipped(error);
-        sentences.push(format!("Not all of the file was judged: {error}"));
+        sentences.push(format!("Only part of the file was checked: {error}"));
     }
     if check.verdict == Verdict::Valid {
         sentences.push(coverage(check));
@@ -82,20 +84,11 @@ fn meaning_of(check: &CheckDocument, is_summed_up: bool, in_detail: bool, style:
 
 /// The table of consistency levels, and the staleness of reads.
 fn levels_of(check: &CheckDocument, style: Style) -> String {
-    let mut grid = Grid::new(&[
-        "level",
-        "holds",
-        "what it promises, or why it does not hold",
-    ]);
+    let mut grid = Grid::new(&LEVEL_COLUMNS);
     for (row, why) in level_rows(check) {
-        let holds = match row.verdict {
-            Verdict::Valid => "yes",
-            Verdict::Invalid => "no",
-            Verdict::Unknown => "?",
-        };
         grid.push(vec![
             Cell::new(Tone::Plain, row.level.as_str()),
-            Cell::new(Tone::of(row.verdict), holds),
+            Cell::new(Tone::of(row.verdict), row.verdict.label()),
             Cell::new(Tone::Plain, why),
         ]);
     }
@@ -107,9 +100,7 @@ fn levels_of(check: &CheckDocument, style: Style) -> String {
 fn violation_of(violation: &Violation, has_summary: bool, style: Style) -> String {
     let mut text = String::new();
     if has_summary {
-        let (kind, key) = (&violation.kind, of_key(violation.key.as_ref()));
-        let head = format!("{kind}{key}: {}", clipped(&violation.summary));
-        text += &paragraph(&head, 0, style.columns());
+        text += &paragraph(&located(violation), 0, style.columns());
     }
     for step in steps(violation) {
         text += &paragraph(&step, 2, style.columns());
@@ -131,22 +122,19 @@ fn violation_of(violation: &Violation, has_summary: bool, style: Style) -> Strin
 
 fn operations_of(violation: &Violation, style: Style) -> String {
     let mut text = String::new();
-    let mut grid = Grid::new(&["line", "process", "operation"]);
+    let mut grid = Grid::new(&["op", "process", "operation"]);
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
     if hidden > 0 {
-        let more = format!("{hidden} earlier operations are listed with --format json.");
+        let earlier = counted(hidden as u64, "earlier operation");
+        let more = format!("Use --format json to see {earlier}.");
         text += &paragraph(&more, 2, style.columns());
     }
     for op in &violation.ops[hidden..] {
-        let lines = match op.end_line {
-            Some(end) => format!("{}-{end}", op.line),
-            None => format!("{}-", op.line),
-        };
         let tone = if op.is_told { Tone::Plain } else { Tone::Faint };
         grid.push(vec![
-            Cell::new(tone, lines),
+            Cell::new(tone, op.line.to_string()),
             Cell::new(tone, op.process.as_str()),
-            Cell::new(tone, shorten(&op.op, MAX_CHARS)),
+            Cell::new(tone, operation(op)),
         ]);
     }
     text + &grid.render(style, 2)
@@ -158,7 +146,7 @@ fn figures_of(check: &CheckDocument, in_detail: bool) -> String {
     let methods = methods.collect::<Vec<_>>().join(", ");
     let methods = (in_detail && !methods.is_empty()).then(|| format!(" ({methods})"));
     format!(
-        "{} of {}{}, read in {:.2} s, checked in {:.3} s",
+        "{} on {}{}, read in {:.2} s, checked in {:.3} s",
         counted(check.operations, "operation"),
         counted(check.objects, "object"),
         methods.unwrap_or_default(),

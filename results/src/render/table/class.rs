@@ -36,7 +36,7 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
         }
         parts.push(wrapped(
             &match items.len() {
-                0 => "The points of each item are on the page, and in --csv FILE.".to_owned(),
+                0 => "For each item's score, see the HTML report or use --csv FILE.".to_owned(),
                 _ => format!("Items: {}.", legend.join(", ")),
             },
             style,
@@ -70,7 +70,7 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
 fn mistake(SharedMistake { example, names }: &SharedMistake<'_>, style: Style) -> String {
     let title = format!(
         "{}: {}",
-        counted(names.len() as u64, "student"),
+        counted(names.len() as u64, "submission"),
         shorten(example.kind_of_failure(), 60)
     );
     let more = if names.len() > SHOWN { ", ..." } else { "" };

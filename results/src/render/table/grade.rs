@@ -3,7 +3,7 @@
 use checker::Verdict;
 
 use super::super::style::{Style, Tone};
-use super::super::text::{counted, indented, paragraph, width_of, wrap};
+use super::super::text::{counted, footer_line, indented, paragraph, width_of, wrap};
 use super::grid::{Cell, Grid};
 use super::nodes::last_lines;
 use super::run::{cause_of, failure_report, footer_of, join, sandbox_of, sandbox_warning};
@@ -31,7 +31,10 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
     }
     if !causes.is_empty() {
         let mut text = replay_of(grade, style);
-        text += &style.paint(Tone::Faint, "--full shows every item by itself");
+        text += &style.paint(
+            Tone::Faint,
+            "Use --full to see the details of every failed item.",
+        );
         parts.push(text + "\n");
     }
     parts.push(table_of(grade, &causes, style));
@@ -65,20 +68,14 @@ fn no_start_of(grade: &GradeDocument, start: &VerdictDocument, style: Style) -> 
     let columns = style.columns() - 2;
     let stderr = stderr.filter_map(|line| wrap(&line, columns).into_iter().next());
     let points = format!(
-        "{} of {} points: this keeps all {} from running.",
-        grade.points,
-        grade.max_points,
-        counted(grade.items.len() as u64, "item"),
+        "{} of {} points. No items were run because of this error.",
+        grade.points, grade.max_points,
     );
     // The other anomalies follow from the first.
     let at_fault = VerdictDocument::at_fault(&start.checks);
     let first = at_fault.and_then(|check| check.anomalies.first());
     let why = first.map_or(&start.summary, |anomaly| &anomaly.summary);
-    let record = format!(
-        "{}  {}\n",
-        style.paint(Tone::Faint, "record"),
-        start.run_dir
-    );
+    let record = footer_line("Run:", &start.run_dir, style);
     join(vec![
         head_of(grade, style),
         paragraph(why, 0, style.columns()) + &indented(&stderr.collect::<Vec<_>>(), 2),
@@ -150,7 +147,7 @@ fn item_proof(item: &ItemResult, style: Style) -> String {
         let columns = style.columns() - 2;
         let lines = last_lines(&item.stderr_tail, LINES).flat_map(|line| wrap(&line, columns));
         let lines: Vec<String> = lines.collect();
-        parts.push(format!("the last lines of stderr\n{}", indented(&lines, 2)));
+        parts.push(format!("Last lines of stderr:\n{}", indented(&lines, 2)));
     }
     join(parts)
 }
@@ -159,7 +156,7 @@ fn replay_of(grade: &GradeDocument, style: Style) -> String {
     if grade.replay.is_empty() {
         return String::new();
     }
-    let word = style.paint(Tone::Faint, "the whole suite again");
+    let word = style.paint(Tone::Faint, "To rerun the whole suite:");
     format!("{word}\n  {}\n", grade.replay)
 }
 
@@ -190,7 +187,7 @@ fn table_of(grade: &GradeDocument, causes: &[Cause<'_>], style: Style) -> String
             None => note_of(item).to_owned(),
         };
         let mark = if item.weak { WEAK } else { "" };
-        let result = format!("{}{mark}", item.verdict);
+        let result = format!("{}{mark}", item.verdict.label());
         grid.push(vec![
             item.id.as_str().into(),
             Cell::new(Tone::of(item.verdict), result),
@@ -201,8 +198,8 @@ fn table_of(grade: &GradeDocument, causes: &[Cause<'_>], style: Style) -> String
     }
     let time_s: f64 = grade.items.iter().map(|item| item.time_s).sum();
     grid.push_sum(vec![
-        Cell::new(Tone::Strong, "sum"),
-        Cell::new(Tone::of(grade.verdict), grade.verdict.word()),
+        Cell::new(Tone::Strong, "total"),
+        Cell::new(Tone::of(grade.verdict), grade.verdict.label()),
         Cell::new(Tone::Strong, points(grade.points, grade.max_points)),
         seconds(time_s).into(),
         sum_note_of(grade).into(),
@@ -210,7 +207,7 @@ fn table_of(grade: &GradeDocument, causes: &[Cause<'_>], style: Style) -> String
     let mut text = grid.render(style, 0);
     if grade.items.iter().any(|item| item.weak) {
         let legend = format!(
-            "{WEAK} weakly checked: the case expects so little that nearly every program passes it"
+            "{WEAK} Weak check: this item is so permissive that almost any program passes."
         );
         text += &paragraph(&legend, 0, style.columns());
     }
@@ -240,12 +237,12 @@ fn note_of(item: &ItemResult) -> &str {
 fn sum_note_of(grade: &GradeDocument) -> String {
     let is_valid = |item: &&ItemResult| item.verdict == Verdict::Valid;
     let passed = grade.items.iter().filter(is_valid).count();
-    let all = counted(grade.items.len() as u64, "item");
+    let all = grade.items.len();
     let stopped = match grade.interrupted {
-        true => ", stopped before its end",
+        true => " (interrupted)",
         false => "",
     };
-    format!("{passed} of {all} passed{stopped}")
+    format!("{passed} of {all} items passed{stopped}")
 }
 
 fn details_of(item: &ItemResult, style: Style) -> String {
@@ -290,7 +287,7 @@ fn spread_of(runs: &[VerdictDocument], shown: &VerdictDocument) -> String {
     let passed = runs.iter().filter(is_valid).count();
     let all = runs.len();
     format!(
-        "{passed} of {all} runs passed; this is about seed {}.\n",
-        shown.seed
+        "{passed} of {all} runs passed. The details below are for seed {}.\n",
+        crate::seed::display(&shown.seed)
     )
 }

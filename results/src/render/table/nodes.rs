@@ -32,7 +32,7 @@ pub(super) fn relevant_stderr(run: &VerdictDocument, style: Style) -> String {
             group_report(group, &tail, run, style)
         }
         (None, Some(StderrExcerpt { node, time, lines })) => {
-            let head = format!("stderr of {node} at {}\n", moment(*time));
+            let head = format!("Stderr of {node} at {}:\n", moment(*time));
             head + &log_lines(lines, true, style)
         }
         (None, None) => String::new(),
@@ -90,18 +90,13 @@ fn group_report(
     let first = group[0];
     let ids: Vec<&str> = group.iter().map(|node| node.id.as_str()).collect();
     let ids = ids.join(", ");
-    let ended = first.exit.map(|exit| exit.to_string());
-    let wrote = if first.stderr_tail.is_empty() {
-        "nothing on stderr"
-    } else {
-        "the last lines of stderr"
-    };
-    let head = match ended {
-        Some(ended) => format!("{ids} {ended}; {wrote}"),
-        None => format!("{ids}: {wrote}"),
-    };
     let path = format!("{}/{}", run.run_dir, first.stderr);
-    let head = paragraph(&format!("{head} ({path})"), 0, style.columns());
+    let head = match (first.exit, first.stderr_tail.is_empty()) {
+        (Some(exit), true) => format!("{ids} {exit} and wrote nothing to stderr."),
+        (Some(exit), false) => format!("{ids} {exit}. Last lines of stderr ({path}):"),
+        (None, _) => format!("Last lines of stderr from {ids} ({path}):"),
+    };
+    let head = paragraph(&head, 0, style.columns());
     head + &log_lines(tail, first.exit.is_none(), style)
 }
 

@@ -4,7 +4,7 @@ use checker::Verdict;
 use checker::run::CheckResult;
 
 use super::super::style::{Style, Tone};
-use super::super::text::paragraph;
+use super::super::text::{footer_line, paragraph};
 use super::anomaly::{evidence_of, proof_of};
 use super::grid::{Cell, Grid};
 use super::nodes::{relevant_stderr, stderr_of};
@@ -20,17 +20,20 @@ pub fn run_report(run: &VerdictDocument, style: Style) -> String {
         return join(vec![
             headline_of(run, style),
             checks_table(run.checks.iter(), None, style),
-            stats_of(&run.stats, style) + &time_of(run, style) + &sandbox,
+            stats_of(&run.workload, &run.stats, style) + &time_of(run, style) + &sandbox,
             footer_of(run, style),
         ]);
     };
     // The checks of a cluster earn points, so the passing ones matter too.
     let (checks, mut stats) = if run.stats.links.is_some() {
-        (run.checks.iter().collect(), stats_of(&run.stats, style))
+        (
+            run.checks.iter().collect(),
+            stats_of(&run.workload, &run.stats, style),
+        )
     } else {
         let mut others = run.failed_checks();
         others.retain(|check| check.name != explained.name);
-        (others, stats_line(&run.stats, style))
+        (others, stats_line(&run.workload, &run.stats, style))
     };
     if run.level != Level::Exact {
         stats += &time_of(run, style);
@@ -56,7 +59,9 @@ pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
             VerdictDocument::at_fault(&run.checks),
             style,
         ),
-        stats_of(&run.stats, style) + &time_of(run, style) + &sandbox_of(&run.confinement, style),
+        stats_of(&run.workload, &run.stats, style)
+            + &time_of(run, style)
+            + &sandbox_of(&run.confinement, style),
         footer_of(run, style),
     ]);
     join(parts)
@@ -93,16 +98,17 @@ pub(super) fn join(parts: Vec<String>) -> String {
 }
 
 fn headline_of(run: &VerdictDocument, style: Style) -> String {
-    let word = run.verdict.word();
+    let word = run.verdict.label();
     let text = paragraph(&format!("{word}: {}", run.summary), 0, style.columns());
     let painted = style.paint(Tone::of(run.verdict), word);
     let mut text = text.replacen(word, &painted, 1);
     if !run.is_complete() {
-        let stopped = "The run was stopped before its end: this is about what was recorded.";
+        let stopped = "The run was stopped early. This result covers only the events recorded up \
+            to that point.";
         text += &paragraph(stopped, 0, style.columns());
     }
     if let Some(error) = &run.error {
-        let error = format!("The harness itself had a problem: {error}");
+        let error = format!("Harness error: {error}");
         text += &paragraph(&error, 0, style.columns());
     }
     text
@@ -114,13 +120,13 @@ fn checks_table<'a>(
     explained: Option<&CheckResult>,
     style: Style,
 ) -> String {
-    let mut grid = Grid::new(&["check", "verdict", "what"]);
+    let mut grid = Grid::new(&["check", "result", "details"]);
     for check in checks {
         let is_same = explained.is_some_and(|explained| explained.name == check.name);
         let what = if is_same { "see above" } else { &check.summary };
         grid.push(vec![
             check.name.as_str().into(),
-            Cell::new(Tone::of(check.verdict), check.verdict.word()),
+            Cell::new(Tone::of(check.verdict), check.verdict.label()),
             what.into(),
         ]);
     }
@@ -131,15 +137,18 @@ fn checks_table<'a>(
 fn time_of(run: &VerdictDocument, style: Style) -> String {
     let text = match (run.level, run.stats.virtual_s) {
         (Level::Exact, Some(_)) => {
-            format!("virtual time, exact: it took {:.1} s", run.stats.wall_s)
+            format!(
+                "Virtual time, deterministic (took {:.1} s)",
+                run.stats.wall_s
+            )
         }
         (_, Some(_)) => format!(
-            "virtual time, but not exact (it took {:.1} s): {}",
+            "Virtual time, not fully deterministic (took {:.1} s): {}",
             run.stats.wall_s,
             run.level_why.join("; ")
         ),
-        (_, None) if run.level_why.is_empty() => "real time".to_owned(),
-        (_, None) => format!("real time: {}", run.level_why.join("; ")),
+        (_, None) if run.level_why.is_empty() => "Real time".to_owned(),
+        (_, None) => format!("Real time: {}", run.level_why.join("; ")),
     };
     paragraph(&text, 0, style.columns())
 }
@@ -156,7 +165,7 @@ pub(super) fn sandbox_warning(confinement: &Confinement, verdict: Verdict, style
 pub(super) fn sandbox_of(confinement: &Confinement, style: Style) -> String {
     match confinement.sandbox_open.is_empty() {
         true => String::new(),
-        false => paragraph(&format!("sandbox: {confinement}"), 0, style.columns()),
+        false => paragraph(&format!("Sandbox: {confinement}"), 0, style.columns()),
     }
 }
 
@@ -168,18 +177,26 @@ pub(super) fn footer_of(run: &VerdictDocument, style: Style) -> String {
         format!("splitbrain explain {}", anomaly.kind)
     });
     let rows = [
-        ("record", &run.run_dir),
-        ("meaning", &explain),
-        ("again", &run.replay),
+        ("Run:", &run.run_dir),
+        ("Explain:", &explain),
+        ("Replay:", &run.replay),
+        ("Shrink:", &shrink_command(run).unwrap_or_default()),
     ];
-    let mut text = String::new();
-    for (word, value) in rows {
-        if !value.is_empty() {
-            text += &format!(
-                "{}  {value}\n",
-                style.paint(Tone::Faint, &format!("{word:<7}"))
-            );
-        }
+    rows.map(|(label, value)| footer_line(label, value, style))
+        .concat()
+}
+
+/// Returns the command that shrinks a failed run. Cluster runs cannot be shrunk, and the output of
+/// `shrink` does not need to be.
+fn shrink_command(run: &VerdictDocument) -> Option<String> {
+    let dir = &run.run_dir;
+    let is_shrinkable = run.verdict == Verdict::Invalid && run.stats.links.is_none();
+    if !is_shrinkable || dir.is_empty() || dir.ends_with("-shrunk") {
+        return None;
     }
-    text
+    let is_plain = |c: char| c.is_alphanumeric() || "-_./=:,+@%".contains(c);
+    Some(match dir.chars().all(is_plain) {
+        true => format!("splitbrain shrink {dir}"),
+        false => format!("splitbrain shrink '{}'", dir.replace('\'', r"'\''")),
+    })
 }

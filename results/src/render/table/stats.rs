@@ -4,8 +4,8 @@ use super::super::style::Style;
 use super::super::text::{counted, milliseconds, paragraph};
 use crate::document::{LatencyMs, LinkCounts, Stats};
 
-/// The statistics of a run.
-pub(super) fn stats_of(stats: &Stats, style: Style) -> String {
+/// The statistics of a run, headed by the name of its workload or scenario.
+pub(super) fn stats_of(name: &str, stats: &Stats, style: Style) -> String {
     let lasted_s = stats.virtual_s.unwrap_or(stats.wall_s);
     let lines = match &stats.links {
         // A cluster without clients of the harness.
@@ -16,16 +16,22 @@ pub(super) fn stats_of(stats: &Stats, style: Style) -> String {
             lines
         }
     };
-    paragraph(&lines.join("\n"), 0, style.columns())
+    let noun = if stats.links.is_some() {
+        "Scenario"
+    } else {
+        "Workload"
+    };
+    let text = format!("{noun} {name}: {}", lines.join("\n"));
+    paragraph(&text, 0, style.columns())
 }
 
 /// The operation counts and the dropped messages of a run, in one line.
-pub(super) fn stats_line(stats: &Stats, style: Style) -> String {
+pub(super) fn stats_line(name: &str, stats: &Stats, style: Style) -> String {
     let mut line = operation_counts(stats, stats.virtual_s.unwrap_or(stats.wall_s));
     if stats.messages.dropped > 0 {
         line += &format!(", {} dropped", counted(stats.messages.dropped, "message"));
     }
-    paragraph(&line, 0, style.columns())
+    paragraph(&format!("Workload {name}: {line}"), 0, style.columns())
 }
 
 fn operation_counts(stats: &Stats, lasted_s: f64) -> String {
@@ -40,7 +46,7 @@ fn operation_counts(stats: &Stats, lasted_s: f64) -> String {
     );
     format!(
         "{} ({}) in {lasted_s:.1} s",
-        counted(ops.invoked, "operation"),
+        counted(ops.invoked, "op"),
         ends.join(", "),
     )
 }
@@ -48,16 +54,16 @@ fn operation_counts(stats: &Stats, lasted_s: f64) -> String {
 fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
     let mut lines = vec![operation_counts(stats, lasted_s)];
     if stats.during_faults > 0 {
-        let met = counted(stats.during_faults, "operation");
-        lines.push(format!("{met} while a fault was active"));
+        let met = counted(stats.during_faults, "op");
+        lines.push(format!("{met} overlapped a fault"));
     }
     let messages = &stats.messages;
     lines.push(format!(
-        "{:.1} messages between nodes per operation{}",
+        "{:.1} inter-node messages per op{}",
         messages.per_op,
         match messages.dropped {
             0 => String::new(),
-            n => format!(", {n} lost"),
+            n => format!(", {} dropped", counted(n, "message")),
         }
     ));
     lines.extend((stats.ops.ok > 0).then(|| latency_line(&stats.latency_ms)));
@@ -68,7 +74,7 @@ fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
 fn link_lines(links: &LinkCounts, lasted_s: Option<f64>) -> Vec<String> {
     let lasted = lasted_s.map_or(String::new(), |lasted_s| format!(" in {lasted_s:.1} s"));
     if links.connections == 0 {
-        return vec![format!("nobody opened a connection over a link{lasted}")];
+        return vec![format!("no connections between programs{lasted}")];
     }
     let broken = match links.broken {
         0 => String::new(),
@@ -76,16 +82,16 @@ fn link_lines(links: &LinkCounts, lasted_s: Option<f64>) -> Vec<String> {
     };
     let connections = counted(links.connections, "connection");
     let bytes = counted(links.bytes, "byte");
-    let carried = format!("{connections} over links{broken}, {bytes}{lasted}");
+    let carried = format!("{connections}{broken}, {bytes}{lasted}");
     if links.requests == 0 && links.answers == 0 {
-        return vec![format!("{carried}, none of it HTTP")];
+        return vec![format!("{carried}, no HTTP traffic")];
     }
     let lost = match links.lost {
         0 => String::new(),
         n => format!(", {n} lost"),
     };
     let requests = counted(links.requests, "HTTP request");
-    let answers = counted(links.answers, "answer");
+    let answers = counted(links.answers, "response");
     vec![carried, format!("{requests}, {answers}{lost}")]
 }
 
@@ -93,10 +99,10 @@ fn link_lines(links: &LinkCounts, lasted_s: Option<f64>) -> Vec<String> {
 fn latency_line(latency_ms: &LatencyMs) -> String {
     const SHOWN_MS: f64 = 0.05;
     if latency_ms.max < SHOWN_MS {
-        return "latency: none to speak of".to_owned();
+        return "Latency: under 0.1 ms".to_owned();
     }
     format!(
-        "latency: half below {}, 95 % below {}, at most {}",
+        "Latency: p50 {}, p95 {}, max {}",
         milliseconds(latency_ms.p50),
         milliseconds(latency_ms.p95),
         milliseconds(latency_ms.max),
@@ -111,10 +117,7 @@ mod tests {
     fn a_cluster_tells_what_passed_over_its_links() {
         let text = |links| link_lines(&links, Some(1.5)).join("; ");
         let quiet = LinkCounts::default();
-        assert_eq!(
-            text(quiet),
-            "nobody opened a connection over a link in 1.5 s"
-        );
+        assert_eq!(text(quiet), "no connections between programs in 1.5 s");
         let lines = LinkCounts {
             connections: 1,
             bytes: 6,
@@ -122,7 +125,7 @@ mod tests {
         };
         assert_eq!(
             text(lines),
-            "1 connection over links, 6 bytes in 1.5 s, none of it HTTP"
+            "1 connection, 6 bytes in 1.5 s, no HTTP traffic"
         );
         let http = LinkCounts {
             connections: 12,
@@ -134,8 +137,7 @@ mod tests {
         };
         assert_eq!(
             text(http),
-            "12 connections over links (2 broken), 5310 bytes in 1.5 s; 11 HTTP requests, 10 answers, \
-             1 lost"
+            "12 connections (2 broken), 5310 bytes in 1.5 s; 11 HTTP requests, 10 responses, 1 lost"
         );
     }
 
@@ -146,16 +148,16 @@ mod tests {
             wall_s: 1.25,
             ..Stats::default()
         };
-        let text = |stats: &Stats| stats_of(stats, Style::default());
+        let text = |stats: &Stats| stats_of("kv", stats, Style::default());
         assert_eq!(
             text(&stats),
-            "nobody opened a connection over a link in 1.2 s\n"
+            "Scenario kv: no connections between programs in 1.2 s\n"
         );
         stats.ops.invoked = 2;
         assert_eq!(
             text(&stats),
-            "2 operations (0 ok) in 1.2 s\n0.0 messages between nodes per operation\n\
-             nobody opened a connection over a link\n"
+            "Scenario kv: 2 ops (0 ok) in 1.2 s\n0.0 inter-node messages per op\n\
+             no connections between programs\n"
         );
     }
 }

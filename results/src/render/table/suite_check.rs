@@ -3,7 +3,7 @@
 use checker::Verdict;
 
 use super::super::style::{Style, Tone};
-use super::super::text::wrapped;
+use super::super::text::{footer_line, wrapped};
 use super::grid::{Cell, Grid};
 use super::run::join;
 use crate::document::{CheckedVariant, SuiteCheckDocument, VariantOutcome};
@@ -11,7 +11,7 @@ use crate::document::{CheckedVariant, SuiteCheckDocument, VariantOutcome};
 /// Renders a row for each variant with the items that it fails, followed by the findings.
 #[must_use]
 pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
-    let mut grid = Grid::new(&["variant", "result", "failed items, or reason"]);
+    let mut grid = Grid::new(&["variant", "result", "failed items or reason"]);
     for variant in &check.variants {
         let result = Cell::new(Tone::of(variant.outcome.verdict()), variant.outcome.label());
         let name = variant.name.as_str();
@@ -19,7 +19,7 @@ pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
     }
     let findings = findings(check);
     let findings = findings.iter().map(|line| wrapped(line, style)).collect();
-    let record = format!("{}  {}\n", style.paint(Tone::Faint, "record"), check.record);
+    let record = footer_line("Run:", &check.record, style);
     join(vec![grid.render(style, 0), findings, record])
 }
 
@@ -41,20 +41,24 @@ fn findings(check: &SuiteCheckDocument) -> Vec<String> {
             lines.push(format!("The correct program does not pass {id}: {note}"));
         } else if check.exhaustive && item.catches.is_empty() {
             let why = item.blind_spots.as_ref();
-            let why = why.map_or(String::new(), |spots| format!(" It {spots}."));
-            lines.push(format!("Warning: item {id} catches nothing.{why}"));
+            let why = why.map_or(String::new(), |spots| format!(" The item {spots}."));
+            lines.push(format!(
+                "Warning: item {id} catches no broken variant.{why}"
+            ));
         }
     }
     let problems = [
         (
             VariantOutcome::Survived,
-            "Broken variants that keep every point",
-            "Add an item that catches each, or record `allowed = \"REASON\"` in [variant.NAME].",
+            "Broken variants that earn full points",
+            "For each variant, add an item that catches it or set `allowed = \"REASON\"` in \
+             [variant.NAME].",
         ),
         (
             VariantOutcome::Failed,
             "Correct variants that lose points",
-            "Relax the items, or record `forbidden = \"REASON\"` in [variant.NAME].",
+            "Make the failing items less strict, or set `forbidden = \"REASON\"` in \
+             [variant.NAME].",
         ),
     ];
     for (outcome, label, advice) in problems {
@@ -65,7 +69,9 @@ fn findings(check: &SuiteCheckDocument) -> Vec<String> {
         }
     }
     if check.verdict == Verdict::Valid {
-        lines.push("PASS: every variant has the expected result or a recorded reason.".to_owned());
+        lines.push(
+            "PASS: every variant has the expected result or a documented exception.".to_owned(),
+        );
     }
     lines
 }

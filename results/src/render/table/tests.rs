@@ -91,7 +91,7 @@ fn nothing_is_wider_than_the_terminal() {
         let text = run_report(&nasty(), style) + &grade_report(&grade, style);
         // Commands and paths are not broken, so that they can be copied.
         let is_copied = |line: &str| {
-            ["record ", "again ", "  splitbrain "]
+            ["Run: ", "Replay: ", "Shrink: ", "  splitbrain "]
                 .iter()
                 .any(|w| line.starts_with(w))
         };
@@ -150,7 +150,7 @@ fn what_lacks_evidence_is_shown_by_its_sentence() {
     run.nodes.clear();
     let text = run_report(&run, PLAIN);
     assert!(
-        text.contains("the add of 3 is missing.\n\ncheck") && !text.contains("lost-add on"),
+        text.contains("acknowledged adds).\n\ncheck") && !text.contains("lost-add on"),
         "{text}"
     );
 }
@@ -174,12 +174,41 @@ fn nodes_that_wrote_the_same_are_shown_once() {
 }
 
 #[test]
+fn shrink_is_suggested_only_for_a_failed_run_that_can_be_shrunk() {
+    let in_dir = |dir: &str| VerdictDocument {
+        run_dir: dir.to_owned(),
+        ..sample::invalid()
+    };
+    for (dir, argument) in [("runs/a", "runs/a"), ("my runs/a", "'my runs/a'")] {
+        let text = run_report(&in_dir(dir), PLAIN);
+        let footer = format!("\nShrink:   splitbrain shrink {argument}\n");
+        assert!(text.ends_with(&footer), "{text}");
+    }
+    for run in [sample::valid(), sample::cluster(), in_dir("runs/a-shrunk")] {
+        assert!(!run_report(&run, PLAIN).contains("Shrink:"));
+    }
+}
+
+#[test]
+fn reports_start_with_the_verdict_and_name_the_workload() {
+    for (run, label, name) in [
+        (sample::valid(), "PASS: ", "\nWorkload g-counter: "),
+        (sample::invalid(), "FAIL: ", "\nWorkload g-counter: "),
+        (sample::cluster(), "FAIL: ", "\nScenario static-files: "),
+    ] {
+        for text in [run_report(&run, PLAIN), full_run_report(&run, PLAIN)] {
+            assert!(text.starts_with(label) && text.contains(name), "{text}");
+        }
+    }
+}
+
+#[test]
 fn a_list() {
     let rows = [
-        ["echo", "A node answers with what it was asked"],
+        ["echo", "Each node echoes the request back to the client"],
         [
             "broadcast",
-            "Every value reaches every node although links lose messages and nodes are cut off",
+            "Every value must reach every node, despite message loss and network partitions",
         ],
     ];
     let rows: Vec<Vec<&str>> = rows.iter().map(|row| row.to_vec()).collect();

@@ -19,7 +19,7 @@ use layout::{Bar, Layout, Units};
 /// Maximum number of operations drawn: those that the explanation mentions, then the last others.
 const MAX_OPS: usize = 24;
 
-/// Maximum length of a label in characters.
+/// Maximum length of the operation in a label, in characters.
 const MAX_LABEL: usize = 28;
 
 /// The operations drawn, and their events (invocations and completions), numbered from 0.
@@ -124,9 +124,10 @@ fn drawn(ops: &[CheckedOp]) -> Vec<&CheckedOp> {
     drawn
 }
 
+/// Labels a bar with the name that sentences and tables use for the operation: `op 5: read 1`.
 fn label(op: &CheckedOp) -> String {
     match op.op.char_indices().nth(MAX_LABEL) {
-        Some((end, _)) => format!("{}…", &op.op[..end]),
-        None => op.op.clone(),
+        Some((end, _)) => format!("op {}: {}…", op.line, &op.op[..end]),
+        None => format!("op {}: {}", op.line, op.op),
     }
 }

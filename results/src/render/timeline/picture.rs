@@ -1,16 +1,17 @@
-//! The timeline as text, in the notation that the checker also reads.
+//! The timeline as text, in the checker's diagram notation with an `op N:` prefix in each bar.
 
 use super::{Bar, Layout, Timeline, Units, label, width_of};
 use crate::document::CheckedOp;
+use crate::render::text::counted;
 
-/// `|- write 1 -|`
+/// `|- op 3: write 1 -|`
 const WIDE: Units = Units {
     gap: 2,
     around_label: 5,
     letter: 1,
 };
 
-/// `|write 1|`
+/// `|op 3: write 1|`
 const NARROW: Units = Units {
     gap: 2,
     around_label: 1,
@@ -60,24 +61,22 @@ fn signs(time: &Timeline<'_>, layouts: &[Layout<'_>]) -> String {
     let signs = [
         (
             layouts.iter().any(|layout| !layout.holds.is_empty()),
-            "== holds the lock",
+            "`==` lock held",
         ),
-        (layouts.len() > 1, "> goes on below"),
-        (
-            has(|op| op.end_line.is_none()),
-            "... nobody knows whether it happened",
-        ),
-        (has(|op| op.has_failed), "x did not happen"),
+        (layouts.len() > 1, "`>` continues below"),
+        (has(|op| op.end_line.is_none()), "`...` indeterminate"),
+        (has(|op| op.has_failed), "`x` failed"),
     ];
     let signs = signs.iter().filter(|(is_there, _)| *is_there);
     let mut signs: Vec<String> = signs.map(|(_, sign)| (*sign).to_owned()).collect();
     if time.left_out > 0 {
-        signs.insert(
-            0,
-            format!("{} earlier operations are not drawn", time.left_out),
-        );
+        let earlier = counted(time.left_out as u64, "earlier operation");
+        signs.push(format!("{earlier} not shown"));
     }
-    signs.join("; ")
+    match signs.is_empty() {
+        true => String::new(),
+        false => format!("Legend: {}", signs.join(", ")),
+    }
 }
 
 fn drawn(layout: &Layout<'_>, units: &Units, margin: usize) -> String {

@@ -6,7 +6,8 @@ use maud::{Markup, PreEscaped, html};
 
 use super::{Bar, Timeline, Units, label};
 use crate::document::CheckedOp;
-use crate::quote::shorten;
+use crate::render::sentences::operation;
+use crate::render::text::counted;
 
 const UNITS: Units = Units {
     gap: 22,
@@ -17,8 +18,6 @@ const ROW: usize = 44;
 const BAR: usize = 28;
 const MARGIN: usize = 110;
 const TOP: usize = 34;
-/// Maximum length of an operation in its tooltip, in characters.
-const TITLE: usize = 120;
 
 /// The style sheet, for light and dark pages. It is part of the SVG, which is thus self-contained.
 const STYLE: &str = "
@@ -43,7 +42,7 @@ pub(in super::super) fn svg(ops: &[CheckedOp]) -> Markup {
     html! {
         svg.timeline xmlns="http://www.w3.org/2000/svg" role="img" width=(width) height=(height)
             viewBox={ "0 0 " (width) " " (height) } {
-            title { "Operations in time, a line for each process" }
+            title { "Timeline of operations, one row per process" }
             style { (PreEscaped(STYLE)) }
             @for (row, process) in layout.processes.iter().enumerate() {
                 @let middle = TOP + row * ROW + BAR / 2;
@@ -53,7 +52,9 @@ pub(in super::super) fn svg(ops: &[CheckedOp]) -> Markup {
             @for (row, held) in &layout.holds { (held_lock(*row, held)) }
             @for bar in &layout.bars { (drawn(bar)) }
             @if time.left_out > 0 {
-                text.soft x=(MARGIN) y="16" { (time.left_out) " earlier operations are not drawn" }
+                text.soft x=(MARGIN) y="16" {
+                    (counted(time.left_out as u64, "earlier operation")) " not shown"
+                }
             }
         }
     }
@@ -77,17 +78,11 @@ fn drawn(bar: &Bar<'_>) -> Markup {
     class.extend(bar.op.is_told.then_some("told"));
     class.extend(bar.op.end_line.is_none().then_some("open"));
     class.extend(bar.op.has_failed.then_some("failed"));
-    let lines = match bar.op.end_line {
-        Some(end) if bar.op.has_failed => format!("lines {} to {end}, failed", bar.op.line),
-        Some(end) => format!("lines {} to {end}", bar.op.line),
-        None => format!("line {}, no end: it may have happened or not", bar.op.line),
-    };
     html! {
         g class=(class.join(" ")) {
-            title { "process " (bar.op.process) ": " (shorten(&bar.op.op, TITLE)) " (" (lines) ")" }
+            title { "op " (bar.op.line) ": " (operation(bar.op)) }
             rect x=(x) y=(y) width=(width) height=(BAR) rx="5" {}
             text x=(x + width / 2) y=(y + BAR / 2 + 5) text-anchor="middle" { (label(bar.op)) }
-            text.soft x=(x) y=(y - 3) font-size="10" { (bar.op.line) }
         }
     }
 }

@@ -30,27 +30,31 @@ fn some() -> Vec<CheckedOp> {
 
 #[test]
 fn a_picture_is_read_back_as_the_same_history() {
-    let drawn = picture(&some(), 80);
+    let drawn = picture(&some(), 100);
     insta::assert_snapshot!(drawn.lines, @r"
-    3:  |- write 0 --x                |- read 1 -|
-    0:                |- write 1 -| |- read 2 -----|
-    12:                 |- write 2 -------------...
+    3:  |- op 1: write 0 --x                      |- op 9: read 1 -|
+    0:                      |- op 3: write 1 -| |- op 8: read 2 -----|
+    12:                       |- op 5: write 2 -------------------...
     ");
-    let signs = "... nobody knows whether it happened; x did not happen";
+    let signs = "Legend: `...` indeterminate, `x` failed";
     assert_eq!(drawn.signs, signs);
     let times = |picture: &str| {
-        let (history, error) = read_notation(picture);
+        let unnumbered = some().iter().fold(picture.to_owned(), |picture, op| {
+            let name = format!("op {}: ", op.line);
+            picture.replace(&name, &"-".repeat(name.len()))
+        });
+        let (history, error) = read_notation(&unnumbered);
         assert_eq!(error, None, "{picture}");
         let times = history.ops().iter().map(|op| (op.call, op.ret));
         times.collect::<Vec<(u32, u32)>>()
     };
     let expected = [(0, 1), (2, 4), (3, u32::MAX), (5, 9), (6, 8)];
     assert_eq!(times(&drawn.lines), expected);
-    let narrow = picture(&some(), 46);
+    let narrow = picture(&some(), 64);
     insta::assert_snapshot!(narrow.lines, @r"
-    3:  |write 0-x            |read 1|
-    0:            |write 1| |read 2----|
-    12:             |write 2--------...
+    3:  |op 1: write 0-x                  |op 9: read 1|
+    0:                  |op 3: write 1| |op 8: read 2----|
+    12:                   |op 5: write 2--------------...
     ");
     assert_eq!(times(&narrow.lines), expected);
 }
@@ -70,20 +74,22 @@ fn a_picture_that_is_too_wide_goes_on_below() {
         .collect();
     let picture = picture(&ops, 78);
     insta::assert_snapshot!(picture.lines, @r"
-    0:   |- write 0000 -|                                   |- write 3000 -|
-    1:                    |- write 1000 -|
-    2:                                     |- write 2000 -|
-    7: |- read 8000 --------------------------------------------------------->
+    0:   |- op 2: write 0000 -|
+    1:                          |- op 4: write 1000 -|
+    2:                                                 |- op 6: write 2000 -|
+    7: |- op 1: read 8000 ---------------------------------------------------->
 
-    0:                                   |- write 6000 -|
-    1: |- write 4000 -|                                   |- write 7000 -|
-    2:                  |- write 5000 -|
-    7: >- read 8000 ------------------------------------------------------->
+    0: |- op 8: write 3000 -|
+    1:                        |- op 10: write 4000 -|
+    2:                                                |- op 12: write 5000 -|
+    7: >- op 1: read 8000 ---------------------------------------------------->
 
-    2: |- write 8000 -|
-    7: >- read 8000 ----|
+    0: |- op 14: write 6000 -|
+    1:                         |- op 16: write 7000 -|
+    2:                                                 |- op 18: write 8000 -|
+    7: >- op 1: read 8000 -----------------------------------------------------|
     ");
-    assert_eq!(picture.signs, "> goes on below");
+    assert_eq!(picture.signs, "Legend: `>` continues below");
 }
 
 #[test]
@@ -130,19 +136,19 @@ fn the_time_in_which_a_lock_is_held_is_drawn() {
     ];
     let picture = picture(&ops, 78);
     insta::assert_snapshot!(picture.lines, @r"
-    0: |- acquire -|===============|- release -|
-    1:               |- acquire -|=============
+    0: |- op 1: acquire -|=====================|- op 5: release -|
+    1:                     |- op 3: acquire -|===================
     ");
-    assert_eq!(picture.signs, "== holds the lock");
+    assert_eq!(picture.signs, "Legend: `==` lock held");
     assert_eq!(svg(&ops).into_string().matches(">held<").count(), 2);
 }
 
 #[test]
-fn every_operation_is_drawn_with_its_lines() {
+fn every_operation_is_drawn_with_its_number() {
     let drawing = svg(&some()).into_string();
     assert_eq!(drawing.matches("<rect").count(), 5);
     assert_eq!(drawing.matches("class=\"told\"").count(), 2);
-    assert!(drawing.contains("process 12: write 2 (line 5, no end: it may have happened or not)"));
+    assert!(drawing.contains("<title>op 5: write 2 (indeterminate)</title>"));
 }
 
 /// The page on 30 violations with these operations.

@@ -81,10 +81,10 @@ impl Monitor for LogCheck {
             log.find_unpolled(&mut findings);
         }
         if findings.is_empty() && !self.has_converged() {
-            let doubt = "Nothing wrong was found, but the final polls did not get to all messages.";
+            let doubt = "No anomaly was found, but the final polls did not reach every message.";
             return CheckResult::unknown(NAME, doubt);
         }
-        let all = "Every acknowledged message was polled, at one offset and in order.";
+        let all = "Every acknowledged message was polled in order, at exactly one offset.";
         findings
             .into_result(NAME, all)
             .if_tested(self.polled, "no poll returned a message")

@@ -71,8 +71,9 @@ impl Log {
             && has_own_offset
         {
             let text = format!(
-                "A client sent two messages to key {key:?}, one after the other, and {} gave the \
-                 first offset {before} and the second offset {offset}. Offsets must rise.",
+                "Non-monotonic send on key {key:?}: a client sent two messages in sequence, and \
+                 {} assigned offset {before} to the first and offset {offset} to the second. \
+                 Offsets must increase.",
                 send.node
             );
             let anomaly = Anomaly::new("nonmonotonic-send", text);
@@ -89,8 +90,8 @@ impl Log {
         });
         if entry.message != message {
             let text = format!(
-                "Offset {offset} of key {key:?} has two messages: {} says {}, and later {} says \
-                 {message}.",
+                "Inconsistent offsets on key {key:?}: {} reported message {} at offset {offset}, \
+                 and {} later reported message {message} at the same offset.",
                 entry.shown.node, entry.message, shown.node
             );
             let anomaly = Anomaly::new("inconsistent-offsets", text);
@@ -100,8 +101,8 @@ impl Log {
         let (first, witness) = place.get_or_insert_with(|| (offset, shown.clone()));
         if *first != offset {
             let text = format!(
-                "Message {message} was sent to key {key:?} once, but has two offsets: {} says \
-                 {first}, and {} says {offset}.",
+                "Duplicate message on key {key:?}: message {message} was sent once, but {} \
+                 reported it at offset {first} and {} at offset {offset}.",
                 witness.node, shown.node
             );
             let anomaly = Anomaly::new("duplicate-message", text);
@@ -129,8 +130,8 @@ impl Log {
                 self.place(message, offset, &poll, found);
             } else {
                 let text = format!(
-                    "{} returned {} at offset {offset} of key {:?}, but no client had sent that \
-                     message to this key.",
+                    "Unexpected message: {} returned {} at offset {offset} of key {:?}, but no \
+                     client had sent that message to this key.",
                     poll.node,
                     canonical(message).chars().take(60).collect::<String>(),
                     self.key
@@ -144,12 +145,13 @@ impl Log {
         let (node, key) = (&poll.node, &self.key);
         let text = match before {
             None => format!(
-                "A client polled key {key:?} from offset {from} on, and {node} returned offset \
-                 {offset}, which lies before that. The client processes that message twice."
+                "Non-monotonic poll on key {key:?}: a client polled from offset {from}, but \
+                 {node} returned the earlier offset {offset}. The client would process that \
+                 message twice."
             ),
             Some(before) => format!(
-                "In one answer {node} returned offset {offset} of key {key:?} after offset \
-                 {before}. Offsets must rise."
+                "Non-monotonic poll on key {key:?}: {node} returned offset {offset} after offset \
+                 {before} in the same response. Offsets must increase."
             ),
         };
         witnessed(Anomaly::new("nonmonotonic-poll", text), &[poll])
@@ -171,8 +173,8 @@ impl Log {
         for (message, sent) in &self.sends {
             if let (Some(send), Some((offset, poll))) = (&sent.refused, &sent.place) {
                 let text = format!(
-                    "{} returned message {message} at offset {offset} of key {key:?}, although \
-                     its send had failed with an error that says it did not happen.",
+                    "Aborted read on key {key:?}: {} returned message {message} at offset \
+                     {offset}, although its send had failed with a definite error.",
                     poll.node
                 );
                 found.note(witnessed(Anomaly::new("aborted-read", text), &[send, poll]));
@@ -181,8 +183,9 @@ impl Log {
         for ((next, returned), poll) in &self.gaps {
             if let Some((offset, entry)) = self.entries.range(next..returned).next() {
                 let text = format!(
-                    "{} returned offset {returned} of key {key:?} and passed over message {} at \
-                     offset {offset}. The client goes on behind it, and never gets that message.",
+                    "Skipped message on key {key:?}: {} returned offset {returned} without message \
+                     {} at the earlier offset {offset}. The client continues from the later offset \
+                     and never receives that message.",
                     poll.node, entry.message
                 );
                 let anomaly = Anomaly::new("poll-skip", text);
@@ -205,15 +208,17 @@ impl Log {
     pub(super) fn find_unpolled(&self, found: &mut Findings) {
         for (message, (offset, send)) in self.unpolled() {
             let text = format!(
-                "{} acknowledged message {message} at offset {offset} of key {:?}, but no poll \
-                 ever returned it, although final polls",
-                send.node, self.key
+                "Lost message on key {:?}: {} acknowledged message {message} at offset {offset}, \
+                 but no poll ever returned it, although the final polls",
+                self.key, send.node
             );
             if let Some((last, poll)) = self.final_reach.as_ref().filter(|it| it.0 > *offset) {
-                let anomaly = Anomaly::new("lost-message", format!("{text} got to offset {last}."));
+                let anomaly =
+                    Anomaly::new("lost-message", format!("{text} reached offset {last}."));
                 found.note(witnessed(anomaly, &[send, poll]));
             } else if let Some(poll) = &self.final_blank {
-                let anomaly = Anomaly::new("unseen-message", format!("{text} kept asking for it."));
+                let anomaly =
+                    Anomaly::new("unseen-message", format!("{text} requested it repeatedly."));
                 found.note(witnessed(anomaly, &[send, poll]));
             }
         }

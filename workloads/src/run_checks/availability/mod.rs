@@ -173,7 +173,7 @@ impl PerKind {
     fn silent_nodes(&self) -> impl Iterator<Item = Anomaly> {
         self.outages.iter().filter_map(|(node, outage)| {
             let headline = match (outage.has_served, outage.tally.failed()) {
-                (false, 1..) => format!("Unavailable: {node} completed no request."),
+                (false, 1..) => format!("Unavailable: {node} did not complete any requests."),
                 (true, 2..) if self.rule.under_faults => {
                     format!("Unavailable: {node} stopped completing requests.")
                 }
@@ -207,7 +207,7 @@ impl Monitor for PerKind {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let passed = "Nearly all requests of each kind were completed.";
+        let passed = "Nearly all requests of each type completed.";
         let result = CheckResult::from_anomalies(AVAILABILITY, self.violations(), passed)
             .with_figure("ok_share", self.all.completed_share());
         match self.is_of_maelstrom && self.rule.threshold < 1.0 && self.does_real_work() {

@@ -92,8 +92,9 @@ impl Tally {
             let request = &first.invocation;
             let error = first.completion.error.as_ref();
             anomaly.summary += &format!(
-                " Errors: {}. First failure: {} at {} at {:.3} s ({}).",
+                " Errors: {}. First failure: op {}, {} on {} at {:.3} s ({}).",
                 counts.join(", "),
+                request.index + 1,
                 request.f,
                 request.node,
                 request.time_ns as f64 / 1e9,
@@ -108,6 +109,8 @@ impl Tally {
 /// Formats an error as `error 11 (temporarily-unavailable) "no leader"`.
 fn describe(error: &OpError) -> String {
     let OpError { code, name, text } = error;
+    // An error with a code comes from the node and is quoted as it is.
+    let text = code.map_or_else(|| checker::run::display_text(text), |_| text.into());
     let text: String = text.chars().take(MAX_QUOTED).collect();
     match (code, text.is_empty()) {
         (Some(code), true) => format!("error {code} ({name})"),

@@ -5,9 +5,10 @@ use checker::{EventKind, listed};
 use super::Explanation;
 use super::drops::Drops;
 use super::log::{Action, Op};
-use super::sentences::{self, counted, seconds};
+use super::sentences::{self, seconds};
 use super::strategy::Fit;
 use super::timeline::Timeline;
+use crate::words::counted;
 
 /// Maximum number of adds listed in a sentence.
 const MAX_LISTED: usize = 3;
@@ -79,8 +80,8 @@ impl Replica<'_> {
         let name = &timeline.log.nodes[node];
         let foreign = acknowledged(timeline).filter(|add| timeline.updates[*add].op.node != *name);
         let lacks = match lost.len() > 1 && foreign.eq(lost.iter().copied()) {
-            true => "has only what was added at itself, and lacks",
-            false => "lacks",
+            true => "counted only its own adds and is missing",
+            false => "is missing",
         };
         let sentences = &mut explanation.sentences;
         sentences.push(format!("{name} {lacks} {}.", self.list(lost)));
@@ -126,20 +127,19 @@ impl Replica<'_> {
         };
         let carriers: Vec<usize> = (0..timeline.messages.len()).filter(is_carrier).collect();
         explanation.messages.extend(timeline.ids(&carriers));
-        explanation.sentences.push(format!(
-            "{name} received and counted more than once {}.",
-            self.list(repeated)
-        ));
+        explanation
+            .sentences
+            .push(format!("{name} double-counted {}.", self.list(repeated)));
     }
 
-    /// Formats adds as "2 adds: line 5 (+4 at n0) and line 9 (+1 at n1)".
+    /// Formats adds as "2 adds: op 5 (+4 on n0) and op 9 (+1 on n1)".
     fn list(&self, adds: &[usize]) -> String {
         let updates = adds.iter().map(|add| &self.timeline.updates[*add]);
         let mut items: Vec<String> = updates
             .take(MAX_LISTED)
             .map(|add| {
                 format!(
-                    "line {} ({:+} at {})",
+                    "op {} ({:+} on {})",
                     add.op.index + 1,
                     add.amount,
                     add.op.node

@@ -10,6 +10,7 @@ use super::log::Op;
 use super::timeline::{Message, Timeline};
 use crate::event::LOST;
 use crate::options::Fault;
+use crate::words::counted;
 
 /// Maximum number of nodes or kills listed in a sentence.
 const MAX_LISTED: usize = 4;
@@ -20,10 +21,6 @@ pub(super) fn seconds(time_ns: u64) -> String {
         time_ns / 1_000_000_000,
         time_ns / 1_000_000 % 1000
     )
-}
-
-pub(super) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn was(count: usize) -> &'static str {
@@ -93,7 +90,10 @@ fn active_faults(timeline: &Timeline<'_>, messages: &[&Message<'_>]) -> String {
         [] => String::new(),
         [(fault, Some(end_ns))] if covers_all => {
             let (begin, end) = (seconds(fault.time_ns), seconds(*end_ns));
-            format!(" during the fault \"{}\" ({begin} to {end})", fault.what)
+            format!(
+                " during the fault \"{}\" ({begin} to {end})",
+                checker::run::display_text(&fault.what)
+            )
         }
         _ => {
             let kinds = BTreeSet::from_iter(active.iter().map(|(fault, _)| fault.fault.word()));

@@ -74,9 +74,9 @@ fn follow(
     if let Some((_, message)) = delivered.first() {
         let (send, time_ns) = (message.send, message.deliveries[0]);
         let killed = next_kill(timeline, message.to, time_ns);
-        let killed = killed.map(|kill_ns| format!(", and was killed at {}", seconds(kill_ns)));
+        let killed = killed.map(|kill_ns| format!(" and was killed at {}", seconds(kill_ns)));
         explanation.sentences.push(format!(
-            "{} received it from {} at {}{}.",
+            "{} received the element from {} at {}{}.",
             send.dest,
             send.src,
             seconds(time_ns),

@@ -9,50 +9,57 @@ impl Counter<'_> {
     /// The violation of nodes that end with a value that no choice of indeterminate adds explains.
     pub(super) fn explain(&self, value: i128, reads: &[u32], unknown: &Sums) -> Violation {
         let sum = self.acknowledged.sum();
-        let (kind, verdict) = if value < sum.saturating_add(unknown.least()) {
-            let missing = sum.saturating_add(unknown.least()).saturating_sub(value);
-            (
-                "lost-add",
-                format!("{missing} {} missing.", is_or_are(missing)),
-            )
-        } else if value > sum.saturating_add(unknown.greatest()) {
-            let excess = value.saturating_sub(sum.saturating_add(unknown.greatest()));
-            ("phantom-add", format!("{excess} too many."))
-        } else {
-            let verdict = "no choice of those whose fate is unknown makes the difference.";
-            ("phantom-add", verdict.to_owned())
+        let (least, most) = (unknown.least(), unknown.greatest());
+        let [low, high] = [least, most].map(|more| sum.saturating_add(more));
+        let proof = self.proved.least().filter(|_| least > 0 && value < low);
+        let expected = match proof {
+            Some((_, Shown { op, value, .. })) => format!(
+                "at least {low}. Acknowledged adds total {sum}, and {} read {value}, which proves \
+                 that indeterminate adds contributed at least {least}.",
+                self.cite(op)
+            ),
+            None if (least, most) == (0, 0) => format!("{sum} (the sum of acknowledged adds)."),
+            None if least == most => format!(
+                "{low} ({sum} from acknowledged adds, plus {least} from indeterminate adds)."
+            ),
+            None => format!(
+                "{low} to {high} ({sum} from acknowledged adds, plus {least} to {most} from \
+                 indeterminate adds)."
+            ),
         };
-        let text = format!(
-            "{} {} with {value}, but the acknowledged adds make {sum}{}: {verdict}",
-            self.nodes_of(reads),
-            if reads.len() == 1 { "ends" } else { "end" },
-            self.describe_unknown(value, unknown),
+        let mut text = format!(
+            "{} returned {value}, expected {expected}",
+            self.final_reads_of(reads)
         );
+        if (low..=high).contains(&value) {
+            text += " No subset of the indeterminate adds gives that total.";
+        }
+        let kind = if value < low {
+            "lost-add"
+        } else {
+            "phantom-add"
+        };
         violation(kind, text, reads.iter().copied())
     }
 
-    fn describe_unknown(&self, value: i128, unknown: &Sums) -> String {
-        match (unknown.least(), unknown.greatest()) {
-            (0, 0) => String::new(),
-            (least @ 1.., _) if value < self.acknowledged.sum().saturating_add(least) => {
-                let proof = self.proved.least();
-                proof.map_or_else(String::new, |(_, Shown { op, value, .. })| {
-                    let cited = self.cite(op);
-                    format!(", and {cited} proves {least} more (it read {value})")
-                })
-            }
-            (0, most) => format!(" (and up to {most} more whose fate is unknown)"),
-            (least, most) => format!(" (between {least} and {most} more may have happened)"),
+    /// Names final reads: "n2's final read (op 705)".
+    fn final_reads_of(&self, reads: &[u32]) -> String {
+        if let [read] = *reads {
+            return format!("{}'s final read ({})", self.name(read), self.cite(read));
         }
+        let named = |read: &u32| format!("{} ({})", self.name(*read), self.cite(*read));
+        let named: Vec<String> = reads.iter().map(named).collect();
+        format!("the final reads on {}", listed(&named))
     }
 
     /// The violation of a read that shows more than can have been added by then.
     pub(super) fn too_much(&self, shown: Shown, excess: i128) -> Violation {
-        let (mut cited, value) = (self.cite(shown.op), shown.value);
-        cited[..1].make_ascii_uppercase();
         let text = format!(
-            "{cited} read {value}: {excess} more than all adds make that had begun by then and did \
-             not fail."
+            "{} read {} on {}, which is {excess} more than the highest total possible at that time \
+             (excluding failed adds).",
+            self.cite(shown.op),
+            shown.value,
+            self.name(shown.op)
         );
         violation("phantom-add", text, [shown.op])
     }
@@ -62,8 +69,4 @@ impl Counter<'_> {
         let names = reads.iter().map(|read| self.name(*read).to_owned());
         listed(&names.collect::<Vec<String>>())
     }
-}
-
-fn is_or_are(n: i128) -> &'static str {
-    if n == 1 { "is" } else { "are" }
 }

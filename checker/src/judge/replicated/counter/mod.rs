@@ -27,7 +27,7 @@ use crate::EventKind;
 use crate::judge::outcome::{Judgement, UnsupportedOp, Violation};
 use crate::recorded::{History, Recorded, Replicas};
 use crate::run::{Findings, not_tested};
-use crate::words::{listed, natural_order};
+use crate::words::natural_order;
 use proved::{Proved, Shown};
 use sums::Sums;
 
@@ -144,7 +144,12 @@ impl<'a> Counter<'a> {
                 ("add", true) => counter.add_completed(number, op),
                 ("read", false) => counter.read_invoked(number),
                 ("read", true) => counter.read_completed(number, op),
-                _ => return Err(unsupported(op, "a counter has the functions add and read")),
+                _ => {
+                    return Err(unsupported(
+                        op,
+                        "unknown counter function (expected add or read)",
+                    ));
+                }
             }
         }
         Ok(counter)
@@ -230,16 +235,17 @@ impl<'a> Counter<'a> {
     fn judge_bounds(&mut self, op: u32, bounds: Bounds, value: i128) {
         let low = bounds.here.up.saturating_add(self.attempted.down);
         let high = self.attempted.up.saturating_add(bounds.here.down);
-        let read = || format!("{} read {value} ({})", self.name(op), self.cite(op));
+        let read = || format!("{} read {value} on {}", self.cite(op), self.name(op));
         let found = if value < low {
             let text = format!(
-                "{}, less than the {low} that it had acknowledged itself before.",
+                "{}, expected at least {low} given the adds that this node had already \
+                 acknowledged.",
                 read()
             );
             Some(violation("lost-add", text, [op]))
         } else if value > high {
             let text = format!(
-                "{}, more than the {high} that had been asked for by then.",
+                "{}, expected at most {high} given the adds that had started by then.",
                 read()
             );
             Some(violation("phantom-add", text, [op]))
@@ -267,16 +273,16 @@ impl<'a> Counter<'a> {
         let this = self.cite(op);
         if value < before {
             let text = format!(
-                "{node} went back from {before} ({earlier}) to {value} ({this}). A counter that is \
-                 only added to never shrinks."
+                "{this} read {value} on {node}, after {earlier} had read {before} on the same \
+                 node. Nothing had been subtracted."
             );
             let ops = [shown.op, op];
             self.regressions
                 .add(|| violation("counter-regress", text, ops));
         } else {
             let text = format!(
-                "{node} read {value} ({this}), but it had shown {before} ({earlier}) and \
-                 acknowledged {} more since: that makes {floor}.",
+                "{this} read {value} on {node}, expected at least {floor}. The node had returned \
+                 {before} ({earlier}) and then acknowledged adds totaling {}.",
                 floor.saturating_sub(before)
             );
             let ops = [shown.op, op];
@@ -343,9 +349,9 @@ impl<'a> Counter<'a> {
     /// Nodes that end with different values.
     fn diverged(&self, groups: &BTreeMap<i128, Vec<u32>>) -> Violation {
         let ends = groups.iter();
-        let ends = ends.map(|(value, reads)| format!("{} with {value}", self.nodes_of(reads)));
+        let ends = ends.map(|(value, reads)| format!("{value} on {}", self.nodes_of(reads)));
         let ends: Vec<String> = ends.collect();
-        let text = format!("The nodes do not agree in the end: {}.", listed(&ends));
+        let text = format!("the final reads returned {}.", ends.join(", and "));
         violation("diverged", text, groups.values().flatten().copied())
     }
 
@@ -356,11 +362,14 @@ impl<'a> Counter<'a> {
         let findings = finals.then(misreads).then(regressions);
         let not_tested = &*not_tested("nothing was added");
         let doubt = if self.not_integers > 0 {
-            Some("Some values are no integers, so the sums are not known.")
+            Some("Some values are not integers, so the total could not be checked.")
         } else if self.final_reads().next().is_none() {
-            Some("No final read was answered, so nothing can be said about lost adds.")
+            Some("No final read succeeded, so lost updates could not be checked.")
         } else if undecided > 0 {
-            Some("Too many different sums are possible to say whether an add was lost.")
+            Some(
+                "Could not check for lost updates: indeterminate adds leave too many possible \
+                 totals.",
+            )
         } else if self.acknowledged == Span::default() {
             Some(not_tested)
         } else {
@@ -373,7 +382,7 @@ impl<'a> Counter<'a> {
             judged: self.history.ops.len(),
             doubt: doubt.map(str::to_owned),
             finding: Some(format!(
-                "All nodes end with the sum of what was added ({sum} acknowledged)."
+                "All nodes converged on a correct total (acknowledged adds sum to {sum})."
             )),
             figures: self.figures(),
             ..Judgement::of(findings)

@@ -50,12 +50,13 @@ fn a_node_that_keeps_its_adds_to_itself_loses_those_of_others() {
     assert_eq!(kinds(&result), ["lost-add", "diverged"]);
     assert_eq!(
         result.anomalies[0].summary,
-        "n0 ends with 5, but the acknowledged adds make 12: 7 are missing."
+        "Lost updates: n0's final read (op 7) returned 5, expected 12 (the sum of acknowledged \
+         adds)."
     );
     assert_eq!(result.anomalies[0].ops, [6]);
     assert_eq!(
         result.anomalies[1].summary,
-        "The nodes do not agree in the end: n0 with 5 and n1 with 12."
+        "Replicas diverged: the final reads returned 5 on n0, and 12 on n1."
     );
 }
 
@@ -227,18 +228,19 @@ fn how_much_may_have_happened_is_told() {
     };
     assert_eq!(
         told(&[6], 19),
-        "n0 ends with 19, but the acknowledged adds make 12 (and up to 6 more whose fate is \
-         unknown): 1 too many."
+        "Unexpected total: n0's final read (op 9) returned 19, expected 12 to 18 (12 from \
+         acknowledged adds, plus 0 to 6 from indeterminate adds)."
     );
     assert_eq!(
         told(&[6, -2], 9),
-        "n0 ends with 9, but the acknowledged adds make 12 (between -2 and 6 more may have \
-         happened): 1 is missing."
+        "Lost updates: n0's final read (op 11) returned 9, expected 10 to 18 (12 from \
+         acknowledged adds, plus -2 to 6 from indeterminate adds)."
     );
     assert_eq!(
         told(&[6], 15),
-        "n0 ends with 15, but the acknowledged adds make 12 (and up to 6 more whose fate is \
-         unknown): no choice of those whose fate is unknown makes the difference."
+        "Unexpected total: n0's final read (op 9) returned 15, expected 12 to 18 (12 from \
+         acknowledged adds, plus 0 to 6 from indeterminate adds). No subset of the indeterminate \
+         adds gives that total."
     );
 }
 
@@ -256,8 +258,17 @@ fn a_read_proves_what_had_happened_and_it_counts_later() {
     assert_eq!(shown(3).verdict, Verdict::Valid);
     let result = shown(2);
     assert_eq!(kinds(&result), ["lost-add", "lost-add"]);
-    insta::assert_snapshot!(result.summary, @"n0 ends with 2, but the acknowledged adds make 2, and line 5 proves 1 more (it read 2): 1 is missing. (1 more)");
-    insta::assert_snapshot!(result.anomalies[1].summary, @"n0 read 2 (line 9), but it had shown 2 (line 5) and acknowledged 1 more since: that makes 3.");
+    assert_eq!(
+        result.summary,
+        "Lost updates: n0's final read (op 9) returned 2, expected at least 3. Acknowledged adds \
+         total 2, and op 5 read 2, which proves that indeterminate adds contributed at least 1. \
+         (1 more anomaly)"
+    );
+    assert_eq!(
+        result.anomalies[1].summary,
+        "Lost updates: op 9 read 2 on n0, expected at least 3. The node had returned 2 (op 5) and \
+         then acknowledged adds totaling 1."
+    );
 }
 
 #[test]
@@ -284,7 +295,11 @@ fn what_failed_is_not_shown() {
     history.complete_fail(add);
     let result = ending(history, &[0, 0]);
     assert_eq!(kinds(&result), ["phantom-add", "counter-regress"]);
-    insta::assert_snapshot!(result.anomalies[0].summary, @"Line 2 read 4: 4 more than all adds make that had begun by then and did not fail.");
+    assert_eq!(
+        result.anomalies[0].summary,
+        "Unexpected total: op 2 read 4 on n1, which is 4 more than the highest total possible at \
+         that time (excluding failed adds)."
+    );
 }
 
 /// One move of a random history: which operation begins or ends, and how.

@@ -56,16 +56,18 @@ impl GrowSet<'_> {
     ) -> Violation {
         let node = self.name(add);
         let holders = match have {
-            [] => " No node has it any more.".to_owned(),
+            [] => " No final read contains it.".to_owned(),
             [only] if self.name(only.op) == node => format!(" Only {node} has it."),
             _ => String::new(),
         };
         let names = lack.iter().map(|read| self.name(read.op).to_owned());
+        let reads = if lack.len() == 1 { "read" } else { "reads" };
         let text = format!(
-            "{} was acknowledged by {node} ({}) and is missing in the end on {}.{holders}",
+            "{} is missing from the final {reads} on {}, although {node} acknowledged it \
+             ({}).{holders}",
             self.show(element.value),
-            self.cite(add),
             listed(&names.collect::<Vec<String>>()),
+            self.cite(add),
         );
         let reads = lack.iter().map(|read| read.op);
         violation("lost-element", text, std::iter::once(add).chain(reads))
@@ -82,11 +84,12 @@ impl GrowSet<'_> {
             {
                 findings.add(|| {
                     let text = format!(
-                        "{} was refused by {} ({}), and still a read shows it ({}).",
+                        "{} on {} returned {}, but {} rejected that element ({}).",
+                        self.cite(read),
+                        self.name(read),
                         self.show(element.value),
                         self.name(add),
                         self.cite(add),
-                        self.cite(read),
                     );
                     violation("phantom-element", text, [add, read])
                 });
@@ -118,9 +121,11 @@ impl GrowSet<'_> {
         let differences = [only(one, other), only(other, one)];
         let differences: Vec<String> = differences.into_iter().flatten().collect();
         let text = format!(
-            "The nodes do not agree in the end: of {} and {}, {}.",
+            "in the final reads on {} ({}) and {} ({}), {}.",
             self.name(one.op),
+            self.cite(one.op),
             self.name(other.op),
+            self.cite(other.op),
             differences.join(", and ")
         );
         violation("diverged", text, [one.op, other.op])

@@ -23,6 +23,7 @@ use crate::EventKind;
 use crate::judge::outcome::{Judgement, UnsupportedOp, Violation};
 use crate::recorded::{History, Recorded, Replicas, Val};
 use crate::run::{Findings, not_tested};
+use crate::words::counted;
 
 /// Maximum number of elements without an add that are distinguished.
 const MAX_PHANTOMS: usize = 10_000;
@@ -123,7 +124,7 @@ impl<'a> GrowSet<'a> {
                 ("read", false) => {}
                 ("read", true) => set.read_completed(number, op),
                 _ => {
-                    let known = "a growing set has the functions add and read";
+                    let known = "unknown grow-only set function (expected add or read)";
                     return Err(unsupported(op, known));
                 }
             }
@@ -249,13 +250,13 @@ impl<'a> GrowSet<'a> {
 
     fn phantom(&self, read: u32, value: Val) -> Violation {
         let (node, value, cited) = (self.name(read), self.show(value), self.cite(read));
-        let text = format!("{node} shows {value} ({cited}), which nobody had added.");
+        let text = format!("{cited} on {node} returned {value}, which had not been added.");
         violation("phantom-element", text, [read])
     }
 
     fn duplicate(&self, read: u32, value: Val) -> Violation {
         let (node, value, cited) = (self.name(read), self.show(value), self.cite(read));
-        let text = format!("{node} lists {value} twice in one answer ({cited}).");
+        let text = format!("{cited} on {node} returned {value} twice.");
         violation("duplicate-element", text, [read])
     }
 
@@ -263,8 +264,8 @@ impl<'a> GrowSet<'a> {
         let (node, value) = (self.name(read), self.show(value));
         let (before, cited) = (self.cite(first), self.cite(read));
         let text = format!(
-            "{value} was there and vanished: {node} showed it ({before}) and later did not \
-             ({cited})."
+            "{cited} on {node} did not return {value}, although {before} had returned it on the \
+             same node."
         );
         violation("lost-element", text, [first, read])
     }
@@ -281,9 +282,9 @@ impl<'a> GrowSet<'a> {
         let acknowledged = count(|element| element.is_acknowledged);
         let not_tested = &*not_tested("no element was acknowledged");
         let doubt = if self.not_lists > 0 {
-            Some("Some reads are no lists, so what they contain is not known.")
+            Some("Some reads did not return a list, so their contents could not be checked.")
         } else if self.final_reads().is_empty() {
-            Some("No final read was answered, so nothing can be said about lost elements.")
+            Some("No final read succeeded, so lost elements could not be checked.")
         } else if acknowledged == 0 {
             Some(not_tested)
         } else {
@@ -301,8 +302,8 @@ impl<'a> GrowSet<'a> {
             judged: self.history.ops.len(),
             doubt: doubt.map(str::to_owned),
             finding: Some(format!(
-                "All nodes end with the same elements, the {acknowledged} acknowledged ones among \
-                 them."
+                "All nodes converged on the same set, including {}.",
+                counted(acknowledged, "acknowledged element")
             )),
             figures,
             ..Judgement::of(findings)

@@ -50,12 +50,13 @@ fn an_element_that_one_node_lacks_is_lost_there() {
     assert_eq!(kinds(&result), ["lost-element", "diverged"]);
     assert_eq!(
         result.anomalies[0].summary,
-        "2 was acknowledged by n1 (line 3) and is missing in the end on n0. Only n1 has it."
+        "Lost element: 2 is missing from the final read on n0, although n1 acknowledged it (op \
+         3). Only n1 has it."
     );
     assert_eq!(result.anomalies[0].ops, [2, 4]);
     assert_eq!(
         result.anomalies[1].summary,
-        "The nodes do not agree in the end: of n0 and n1, only n1 has 2."
+        "Replicas diverged: in the final reads on n0 (op 5) and n1 (op 7), only n1 has 2."
     );
 }
 
@@ -87,7 +88,11 @@ fn what_a_node_has_shown_must_stay() {
     history.ok("n0", "read", (), [1]);
     let result = ending(history, &[&[1, 2], &[1, 2]]);
     assert_eq!(kinds(&result), ["lost-element"]);
-    assert!(result.summary.starts_with("2 was there and vanished: n0"));
+    assert!(
+        result
+            .summary
+            .starts_with("Lost element: op 9 on n0 did not return 2")
+    );
     assert_eq!(result.anomalies[0].ops, [4, 8]);
 }
 
@@ -108,9 +113,13 @@ fn what_nobody_added_is_a_phantom() {
     assert_eq!(kinds(&result), ["phantom-element", "phantom-element"]);
     assert_eq!(
         result.anomalies[0].summary,
-        "n0 shows 99 (line 7), which nobody had added."
+        "Unexpected element: op 7 on n0 returned 99, which had not been added."
     );
-    assert!(result.anomalies[1].summary.contains("3 was refused by n0"));
+    assert!(
+        result.anomalies[1]
+            .summary
+            .contains("returned 3, but n0 rejected")
+    );
 }
 
 #[test]
@@ -213,7 +222,10 @@ fn without_reads_that_tell_something_nothing_is_decided() {
     history.ok("n0", "read", (), "all of them");
     let unknown = ending(history, &[&[1, 2], &[1, 2]]);
     assert_eq!(unknown.verdict, Verdict::Unknown);
-    assert!(unknown.summary.contains("no lists"), "{unknown:?}");
+    assert!(
+        unknown.summary.contains("did not return a list"),
+        "{unknown:?}"
+    );
     let mut history = two_adds();
     history.ok("n0", "read", (), [1, 1]);
     assert_eq!(judge(history).verdict, Verdict::Invalid);

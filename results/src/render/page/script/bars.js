@@ -43,7 +43,7 @@ function linearization(run, bars) {
 }
 
 function placeInOrder(run, op) {
-  return run.order[op] > 0 ? `number ${run.order[op]} in the order` : run.order[op] < 0 ? "fits no order" : "";
+  return run.order[op] > 0 ? `position ${run.order[op]} in the linearization` : run.order[op] < 0 ? "cannot be linearized" : "";
 }
 
 function drawBars(run, state, choose) {
@@ -55,13 +55,13 @@ function drawBars(run, state, choose) {
     const tone = evidence.has(op) || run.order[op] < 0 ? "evidence" : "soft";
     const attributes = {
       id: `op-${op}`, role: "option", "aria-selected": op === state.op, onclick: () => choose(op),
-      "aria-label": `Line ${run.line[op]}, process ${run.process(op)}: ${run.text[op]} ${placeInOrder(run, op)}`,
+      "aria-label": [`${opName(run, op)}: ${run.text[op]}`, placeInOrder(run, op)].filter(Boolean).join(", "),
     };
     return svg("g", attributes,
-      label(left, y - 5, fitted(`line ${run.line[op]}, p${run.process(op)}`, right - left + EVENT_PX), "soft"),
+      label(left, y - 5, fitted(opName(run, op), right - left + EVENT_PX), "soft"),
       rect(left, y, right - left, 26, run.outcome[op] === "ok" ? tone : `${tone} dashed`),
       label(left + 7, y + 17, fitted(run.text[op], right - left - 10), ""),
-      run.order[op] < 0 && label(left, y + 41, "✕ fits no order", "evidence"));
+      run.order[op] < 0 && label(left, y + 41, "✕ cannot be linearized", "evidence"));
   });
   const [box, points] = [$("bars"), linearization(run, bars)];
   box.replaceChildren(svg("svg", { width, height, role: "none" }, drawn, points));
@@ -69,6 +69,6 @@ function drawBars(run, state, choose) {
   const chosen = bars.find(({ op }) => op === state.op);
   box.scrollTo(chosen.left + 240 - box.clientWidth * 0.9, chosen.y - box.clientHeight / 2);
   $("count").textContent = `${ops.length} of ${counted(all.length, "operation")}`;
-  $("legend").textContent = "A bar lasts from invocation to completion; a dashed one failed or has no known end." +
-    (points ? " The points are the longest order that the checker found, in which all answers so far are right." : "");
+  $("legend").textContent = "Each bar spans an operation from invocation to completion. Dashed bars are failed or indeterminate operations." +
+    (points ? " The numbered points show the longest valid linearization that the checker found." : "");
 }

@@ -61,7 +61,7 @@ class Diagram {
     const attributes = {
       id: `step-${step}`, role: "option", "aria-selected": isChosen, onclick: () => this.choose(step),
       "aria-posinset": row + 1, "aria-setsize": state.rows.steps.length,
-      "aria-label": fold ? `Folded: ${fold}` : `${isEvidence ? "Evidence. " : ""}${seconds(run.time[step])} s, ${described(run, step)}`,
+      "aria-label": fold ? `Collapsed: ${fold}` : `${isEvidence ? "Evidence. " : ""}${seconds(run.time[step])} s, ${described(run, step)}`,
     };
     const ground = fold ? rect(MARGIN_PX, y + 3, this.width, ROW_PX - 6, "fold")
       : rect(0, y, this.width, ROW_PX, isEvidence ? "evidence" : isChosen ? "chosen" : "");
@@ -123,10 +123,10 @@ class Diagram {
     const [from, to] = this.span(message);
     const beside = (x, sign, text, style) =>
       label(x + 7 * sign, y, fitted(text, Math.min(380, sign > 0 ? this.width - x : x - MARGIN_PX) - 10), `halo ${style}`, sign > 0 ? "start" : "end");
-    if (run.event[step] !== SEND) return [time, step === run.again[message] && beside(to, Math.sign(to - from) || 1, "again", "nemesis")];
+    if (run.event[step] !== SEND) return [time, step === run.again[message] && beside(to, Math.sign(to - from) || 1, "duplicate", "nemesis")];
     const [text, tone] = [gist(run, message), this.tone(message).replace("soft", "")];
     if (!isOfClient(run, message)) return [time, beside(from, Math.sign(to - from) || 1, text, tone)];
     const [client, x, node] = run.columnOf[run.src[message]] < 0 ? [run.src, from, to] : [run.dest, to, from];
-    return [time, beside(x, Math.sign(x - node), `${run.names[client[message]]} ${text}`, tone)];
+    return [time, beside(x, Math.sign(x - node), `${opNameOf(run, message) ?? run.names[client[message]]}: ${text}`, tone)];
   }
 }

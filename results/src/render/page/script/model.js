@@ -8,7 +8,7 @@ async function unpack(base64) {
   const stream = new Response(bytes).body.pipeThrough(new DecompressionStream("gzip"));
   const lines = (await new Response(stream).text()).split("\n");
   const run = { ...JSON.parse(lines[0]), body: lines.slice(1) };
-  for (const name of ["id", "time", "about", "line", "endLine", "begin", "request"]) {
+  for (const name of ["id", "time", "about", "line", "endLine", "begin", "request", "response"]) {
     const column = run[name];
     for (let at = 1; at < column.length; at++) column[at] += column[at - 1];
   }
@@ -19,6 +19,8 @@ async function unpack(base64) {
   // Nodes and services have a column; a client stands beside the node that it asks.
   run.columns = run.names.filter((name, at) => at < run.nodeCount || !/^c\d+$/.test(name));
   run.columnOf = run.names.map((name) => run.columns.indexOf(name));
+  run.opById = new Map();
+  run.line.forEach((_, op) => run.opById.set(run.request[op], op).set(run.response[op], op));
   return { ...run, ...fates(run) };
 }
 
@@ -38,6 +40,15 @@ const endsOf = (run, message) => [run.ended[message], run.again[message]].filter
 const isOfClient = (run, message) => run.columnOf[run.src[message]] < 0 || run.columnOf[run.dest[message]] < 0;
 const isLost = (run, message) => run.event[run.ended[message]] === DROP;
 const isActive = (fault, time) => fault.begin_us <= time && time <= (fault.end_us ?? Infinity);
+
+/** The name of an operation in all reports: the line of its invocation in the history. */
+const opName = (run, op) => `op ${run.line[op]}`;
+
+/** The name of the operation whose request or response this message is, if there is one. */
+function opNameOf(run, message) {
+  const op = run.opById.get(run.id[message]);
+  return op === undefined ? undefined : opName(run, op);
+}
 
 /** The positions of those values that a sorted column has. */
 const positions = (column, values) => values.map((value) => rank(column, value)).filter((at, n) => column[at] === values[n]);
@@ -67,7 +78,7 @@ function gist(run, message) {
 /** What became of a message at a step. */
 function fate(run, step) {
   const message = run.about[step];
-  if (run.event[step] === DROP) return run.why(step) === "lost" ? "lost" : `lost: ${run.why(step)}`;
+  if (run.event[step] === DROP) return run.why(step) === "lost" ? "dropped" : `dropped: ${run.why(step)}`;
   const after = duration(run.time[step] - run.time[run.sent[message]]);
   return `${step === run.again[message] ? "delivered again" : "delivered"} after ${after}`;
 }
@@ -76,6 +87,7 @@ function fate(run, step) {
 function described(run, step) {
   const message = messageAt(run, step);
   if (message < 0) return (run.event[step] === NODE ? `${run.names[run.about[step]]}: ` : "") + run.why(step);
-  const what = `${run.names[run.src[message]]} to ${run.names[run.dest[message]]}: ${gist(run, message)}`;
+  const route = `${run.names[run.src[message]]} to ${run.names[run.dest[message]]}`;
+  const what = `${[opNameOf(run, message), route].filter(Boolean).join(", ")}: ${gist(run, message)}`;
   return run.event[step] === SEND ? what : `${what}, ${fate(run, step)}`;
 }

@@ -9,13 +9,13 @@ function listFindings(run, choose) {
   const options = run.findings.map(({ kind, summary }, at) => html("option", {}, `${at + 1}. ${kind}: ${summary.slice(0, 70)}`));
   const list = html("select", { id: "finding", "aria-label": "Anomaly", onchange: () => choose(list.selectedIndex) }, options);
   list.hidden = options.length < 2;
-  section("findings", html("h2", {}, "What is wrong"), list, html("div", { id: "told", class: "finding", "aria-live": "polite" }));
+  section("findings", html("h2", {}, options.length === 1 ? "Anomaly" : "Anomalies"), list, html("div", { id: "told", class: "finding", "aria-live": "polite" }));
 }
 
 function drawFinding(run, finding) {
   $("finding").selectedIndex = run.findings.indexOf(finding);
   section("told", html("p", {}, html("b", {}, finding.kind), " ", finding.summary),
-    finding.meaning && html("details", { class: "soft" }, html("summary", {}, "What that means"), html("p", {}, finding.meaning)));
+    finding.meaning && html("details", { class: "soft" }, html("summary", {}, "About this anomaly"), html("p", {}, finding.meaning)));
 }
 
 /** A body with a field on each line. A click on a value finds it everywhere. */
@@ -32,14 +32,17 @@ function json(body, find) {
 
 function drawStep(run, step, actions) {
   const [message, time] = [messageAt(run, step), run.time[step]];
-  const around = html("button", { onclick: () => actions.around(step) }, "Show what was around it");
+  const around = html("button", { onclick: () => actions.around(step) }, "Show surrounding messages");
   const parties = message >= 0 ? [run.src[message], run.dest[message]] : run.event[step] === NODE ? [run.about[step]] : [];
   if (message < 0) {
     section("detail", html("h2", {}, `At ${seconds(time)} s`), html("p", {}, described(run, step)), around);
   } else {
-    const ends = endsOf(run, message).map((end) => fate(run, end)).join("; ") || "still on its way in the end";
+    const ends = endsOf(run, message).map((end) => fate(run, end)).join("; ") || "still in flight when the run ended";
+    const op = run.opById.get(run.id[message]);
+    const title = op === undefined ? `Message ${run.id[message]}`
+      : `Op ${run.line[op]} ${run.request[op] === run.id[message] ? "request" : "response"}`;
     section("detail",
-      html("h2", {}, `${parties.map((party) => run.names[party]).join(" → ")}, message ${run.id[message]}`),
+      html("h2", {}, `${title}: ${parties.map((party) => run.names[party]).join(" → ")}`),
       html("p", { class: isLost(run, message) ? "nemesis" : "soft" }, `${seconds(run.time[run.sent[message]])} s, ${ends}`),
       json(run.body[message], actions.find), around);
   }
@@ -47,8 +50,8 @@ function drawStep(run, step, actions) {
   const first = Math.max(0, next - NEARBY_OPS);
   const ops = run.text.slice(first, next + NEARBY_OPS).map((text, at) =>
     html("button", { class: "line", onclick: () => actions.op(first + at) },
-      html("span", { class: "soft" }, `${seconds(run.begin[first + at])} process ${run.process(first + at)} `), text));
-  section("nearby", ops.length > 0 && [html("h2", {}, "Operations at this moment"), ops]);
+      html("span", { class: "soft" }, `${seconds(run.begin[first + at])} ${opName(run, first + at)}: `), text));
+  section("nearby", ops.length > 0 && [html("h2", {}, "Operations around this time"), ops]);
   section("log", [...new Set(parties)].map((node) => log(run, node, time)));
 }
 
@@ -58,14 +61,14 @@ function log(run, node, time) {
   const next = rank(lines.map(([at]) => at), time + 1);
   const near = lines.slice(Math.max(0, next - LOG_LINES), next + LOG_LINES);
   const drawn = near.map(([at, text]) => html("div", { class: at > time ? "soft" : "" }, `${seconds(at)} ${text}`));
-  return near.length > 0 && [html("h2", {}, `stderr of ${run.names[node]}`), html("pre", { tabindex: 0 }, drawn)];
+  return near.length > 0 && [html("h2", {}, `Stderr of ${run.names[node]}`), html("pre", { tabindex: 0 }, drawn)];
 }
 
 function drawOp(run, op, actions) {
   const [request] = positions(run.id, [run.request[op]]);
   const facts = [`process ${run.process(op)}`, run.latency[op] > 0 && `took ${duration(run.latency[op])}`, placeInOrder(run, op)];
-  section("detail", html("h2", {}, `Line ${run.line[op]}: ${run.text[op]}`), html("p", { class: "soft" }, facts.filter(Boolean).join(", ")),
-    request !== undefined && html("button", { onclick: () => actions.around(run.sent[request]) }, "Show its messages"));
+  section("detail", html("h2", {}, `Op ${run.line[op]}: ${run.text[op]}`), html("p", { class: "soft" }, facts.filter(Boolean).join(", ")),
+    request !== undefined && html("button", { onclick: () => actions.around(run.sent[request]) }, "Show messages"));
   section("nearby");
   section("log");
 }

@@ -47,11 +47,11 @@ class Strip {
     this.width = this.box.clientWidth;
     this.marks = svg("g", {});
     const [dots, slowest] = this.latencies();
-    const legend = [["client", "of clients"], ["soft", "between nodes"], ["nemesis", "lost"], ["", dots && `▪ latency, to ${duration(slowest)}`]];
+    const legend = [["client", "client"], ["soft", "inter-node"], ["nemesis", "dropped"], ["", dots && `▪ latency (max ${duration(slowest)})`]];
     const words = legend.map(([style, text]) => svg("tspan", { class: style, dx: 8 }, text));
     this.box.replaceChildren(svg("svg", { width: this.width, height: this.floor + 20, "aria-hidden": true },
       this.bands(), this.traffic(), dots, this.ticks(), this.marks,
-      label(EDGE_PX, this.floor - CHART_PX + 10, [this.width > 500 && "messages", words], "halo soft")));
+      label(EDGE_PX, this.floor - CHART_PX + 10, [this.width > 500 && "messages:", words], "halo soft")));
     this.mark();
   }
 

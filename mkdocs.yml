@@ -1,0 +1,75 @@
+# The documentation site. `make site` builds it into target/site, and fails on a broken link.
+site_name: Splitbrain
+site_description: A Jepsen-style test harness for distributed systems, with deterministic replay
+site_dir: target/site
+use_directory_urls: false
+strict: true
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+not_in_nav: |
+  /reference/workloads/
+  /decisions/
+
+theme:
+  name: material
+  font: false
+  features: [navigation.tabs, navigation.footer, content.code.copy, search.highlight]
+  palette:
+    - { media: "(prefers-color-scheme: light)", scheme: default, primary: black, accent: blue }
+    - { media: "(prefers-color-scheme: dark)", scheme: slate, primary: black, accent: blue }
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: { permalink: true }
+
+nav:
+  - Home:
+      - Overview: index.md
+      - Installation: how-to/install.md
+  - Tutorials:
+      - tutorials/counter.md
+      - tutorials/raft.md
+      - tutorials/exercise.md
+  - How-to guides:
+      - how-to/write-a-node.md
+      - how-to/read-a-failure-report.md
+      - how-to/replay-and-shrink.md
+      - how-to/grade-a-class.md
+      - how-to/run-campaigns.md
+      - how-to/check-a-history.md
+      - how-to/ci.md
+      - how-to/browse-results.md
+      - how-to/test-a-cluster.md
+      - how-to/maelstrom.md
+      - how-to/labrpc.md
+      - how-to/troubleshooting.md
+  - Concepts:
+      - concepts/how-it-works.md
+      - concepts/faults.md
+      - concepts/consistency.md
+      - concepts/virtual-time.md
+      - concepts/availability.md
+      - concepts/sandbox.md
+      - concepts/comparison.md
+  - Reference:
+      - reference/glossary.md
+      - reference/workloads.md
+      - reference/anomalies.md
+      - reference/protocol.md
+      - reference/formats.md
+      - reference/workload-files.md
+      - reference/patterns.md
+      - reference/suites.md
+      - reference/suite-mutation.md
+      - reference/zoo.md
+      - reference/languages.md
+  - Internals:
+      - architecture.md
+      - decisions/README.md
+      - benchmarks.md
+      - dependencies.md
+      - internals/sandbox-tests.md
+      - internals/checker-mutation.md

@@ -1,0 +1,190 @@
+//! Line wrapping that keeps words and JSON tokens intact.
+
+use super::text::width_of;
+use crate::quote::visible;
+
+/// A position at which a line can be broken, from the least to the most preferred.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Break {
+    InsideToken,
+    /// At a space or after a comma in a quoted string.
+    InsideString,
+    /// Next to a closing bracket, or before a comma or colon.
+    BeforePunctuation,
+    /// After a colon or an opening bracket.
+    AfterColon,
+    AfterComma,
+    Space,
+}
+
+/// Wraps text into lines of at most `columns` columns.
+///
+/// Lines break at a space if possible, otherwise after a comma, otherwise after a colon or bracket.
+/// A word or JSON token is split only if it is wider than a whole line. Existing line breaks and
+/// indentation are preserved, and control characters are escaped.
+pub(super) fn wrap(text: &str, columns: usize) -> Vec<String> {
+    text.split('\n')
+        .flat_map(|line| wrap_line(&visible(line.trim_end()), columns.max(2)))
+        .collect()
+}
+
+fn wrap_line(line: &str, columns: usize) -> Vec<String> {
+    let breaks = breaks_of(line);
+    let (mut lines, mut start) = (Vec::new(), 0);
+    loop {
+        let later = &breaks[breaks.partition_point(|(at, _)| *at <= start)..];
+        let fitting = later
+            .iter()
+            .take_while(|(at, _)| width_of(&line[start..*at]) <= columns);
+        // Among equally good breaks, `max_by_key` returns the last one.
+        let best = fitting.max_by_key(|(_, kind)| *kind).or(later.first());
+        let end = best.map_or(line.len(), |(at, _)| *at);
+        lines.push(line[start..end].trim_end().to_owned());
+        start = line.len() - line[end..].trim_start_matches(' ').len();
+        if start == line.len() {
+            return lines;
+        }
+    }
+}
+
+/// Classifies the byte offset after each character. The end of the line counts as a space.
+fn breaks_of(line: &str) -> Vec<(usize, Break)> {
+    let indent = line.len() - line.trim_start_matches(' ').len();
+    let mut string_end = 0;
+    let classify = |(at, c): (usize, char)| {
+        if c == '"' && at >= string_end {
+            string_end = end_of_string(line, at).unwrap_or(0);
+        }
+        let end = at + c.len_utf8();
+        let kind = match (c, line[end..].chars().next()) {
+            (_, None) => Break::Space,
+            _ if end <= indent => Break::InsideToken,
+            (_, Some(' ')) | (',', _) if end < string_end => Break::InsideString,
+            _ if end < string_end => Break::InsideToken,
+            (':', _) if line[..at].ends_with('"') => Break::AfterColon,
+            (_, Some(' ')) => Break::Space,
+            (',', _) => Break::AfterComma,
+            (':' | '[' | '{', _) => Break::AfterColon,
+            (']' | '}', _) | (_, Some(',' | ':' | ']' | '}')) => Break::BeforePunctuation,
+            _ => Break::InsideToken,
+        };
+        (end, kind)
+    };
+    line.char_indices().map(classify).collect()
+}
+
+/// Returns the offset after the string that the quote at `start` opens, if it opens one. Quotes can
+/// be unbalanced in prose and in truncated JSON, so both ends must be at word boundaries.
+fn end_of_string(line: &str, start: usize) -> Option<usize> {
+    if line[..start].ends_with(|c| !" ([{,:=`".contains(c)) {
+        return None;
+    }
+    let mut is_escaped = false;
+    let length = line[start + 1..].find(|c| {
+        let closes = c == '"' && !is_escaped;
+        is_escaped = c == '\\' && !is_escaped;
+        closes
+    })?;
+    let end = start + length + 2;
+    (!line[end..].starts_with(char::is_alphanumeric)).then_some(end)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn lines_break_between_words() {
+        assert_eq!(wrap("one two three", 7), ["one two", "three"]);
+        assert_eq!(wrap("one two", 80), ["one two"]);
+        assert_eq!(wrap("", 80), [""]);
+    }
+
+    #[test]
+    fn long_words_break_anywhere() {
+        assert_eq!(wrap("a bcdefghij k", 4), ["a", "bcde", "fghi", "j k"]);
+        assert_eq!(wrap("日本語日本語", 5), ["日本", "語日", "本語"]);
+        assert_eq!(wrap("日本", 1), ["日", "本"]);
+    }
+
+    #[test]
+    fn own_lines_and_their_indentation_are_kept() {
+        assert_eq!(
+            wrap("def f():\n    return 1\r\n", 80),
+            ["def f():", "    return 1", ""]
+        );
+        assert_eq!(wrap("    return 12345678", 10), ["    return", "12345678"]);
+    }
+
+    #[test]
+    fn json_breaks_after_a_comma_and_otherwise_after_a_colon() {
+        let json = r#"{"key":1,"type":"cas","text":"no, not found"}"#;
+        assert_eq!(
+            wrap(json, 20),
+            [
+                r#"{"key":1,"#,
+                r#""type":"cas","#,
+                r#""text":"#,
+                r#""no, not found"}"#
+            ]
+        );
+        assert_eq!(
+            wrap(r#"got {"a": 1, "value": 2}"#, 22),
+            [r#"got {"a": 1,"#, r#""value": 2}"#]
+        );
+    }
+
+    #[test]
+    fn truncated_json_still_breaks_after_commas() {
+        assert_eq!(
+            wrap(r#"{"te…1,"value":2,"type":"cas"}"#, 20),
+            [r#"{"te…1,"value":2,"#, r#""type":"cas"}"#]
+        );
+    }
+
+    /// Generates the tokens of a JSON value.
+    fn json_tokens() -> impl Strategy<Value = Vec<String>> {
+        let string = || r#"[a-z ,:{\[\]}"\\日]{0,24}"#.prop_map(|text| format!("{text:?}"));
+        let scalar = prop_oneof![string(), "-?[0-9]{1,19}", "true|false|null"];
+        let enclose = |[open, close]: [&str; 2], members: Vec<Vec<String>>| {
+            let members = members.join(&",".to_owned());
+            [vec![open.to_owned()], members, vec![close.to_owned()]].concat()
+        };
+        let leaf = scalar.prop_map(|token| vec![token]);
+        leaf.prop_recursive(3, 30, 6, move |value| {
+            let field = (string(), value.clone())
+                .prop_map(|(name, value)| [vec![name, ":".to_owned()], value].concat());
+            prop_oneof![
+                prop::collection::vec(value, 0..6).prop_map(move |all| enclose(["[", "]"], all)),
+                prop::collection::vec(field, 0..6).prop_map(move |all| enclose(["{", "}"], all)),
+            ]
+        })
+    }
+
+    proptest! {
+        #[test]
+        fn a_json_token_is_split_only_if_it_is_wider_than_a_line(
+            tokens in json_tokens(),
+            (before, after) in prop::sample::select(vec![("", ""), ("n0 sent ", " to c1.")]),
+            columns in 8_usize..60,
+        ) {
+            let text = format!("{before}{}{after}", tokens.concat());
+            let lines = wrap(&text, columns);
+            prop_assert!(lines.iter().all(|line| width_of(line) <= columns), "{lines:#?}");
+            // Spaces can disappear at a break, so offsets do not count them.
+            let length = |text: &str| text.replace(' ', "").len();
+            prop_assert_eq!(lines.concat().replace(' ', ""), text.replace(' ', ""));
+            let ends = (1..=lines.len()).map(|count| length(&lines[..count].concat()));
+            let ends: Vec<usize> = ends.collect();
+            let mut start = length(before);
+            for token in &tokens {
+                let end = start + length(token);
+                let is_split = ends.iter().any(|at| start < *at && *at < end);
+                prop_assert!(!is_split || width_of(token) > columns, "{token} in {lines:#?}");
+                start = end;
+            }
+        }
+    }
+}
