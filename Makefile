@@ -63,9 +63,9 @@ slurm: build ## Run a campaign on a real Slurm installation (installs Slurm, req
 test: setup ## Run all tests, including slow ones
 	@.ci/test
 
-check: fmt lint deny site ## Check formatting, lints, dependencies, docs and project conventions
+check: fmt lint site ## Check formatting, lints, links and project conventions
 	@RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --document-private-items
-	@$(CARGO) test --locked --quiet --workspace --test tidy --test generated_docs
+	@$(CARGO) test --locked --quiet --workspace --test tidy
 	@echo "check: all checks passed"
 
 fmt:
@@ -102,12 +102,15 @@ target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs:
 pictures: setup build ## Regenerate the screenshots and diagrams in docs/images
 	@node .ci/pictures/main.mjs $(SPLITBRAIN)
 
-demo: build ## Grade a correct and a broken counter, and show both tables
-	@.ci/demo $(SPLITBRAIN)
+# Building a small integration test builds the binary with the same features as `make test`, which
+# can then reuse all of it.
+demo: ## Grade a correct and a broken counter, and show both tables
+	@.ci/setup build
+	@$(CARGO) test --locked --workspace --test tidy --no-run
+	@.ci/demo target/debug/splitbrain
 
 zoo: ## Check that every broken node fails and every correct node passes
-	@$(CARGO) test --locked -p nodes --test world -- --include-ignored
-	@$(CARGO) test --locked -p harness --test zoo -- --include-ignored
+	@$(CARGO) test --locked --workspace --test zoo -- --include-ignored
 
 exact: setup ## Check determinism in seven languages (1,000 runs) and update the results table
 	@REPEATS=$(REPEATS) UPDATE_DOCS=1 DATE=$$(date +%F) MACHINE="$$(.ci/machine)" $(CARGO) test \
@@ -125,7 +128,7 @@ fuzz: build ## Fuzz the parsers and history checks for a minute each (requires c
 
 # Most random-history tests read CASES at compile time. Proptest tests that do not set their own
 # case count read PROPTEST_CASES at run time.
-nightly: setup suite-mutation exact arm macos portable ## Run the extended tests: 20x the random histories, plus determinism (takes hours)
+nightly: setup deny dist slurm suite-mutation exact arm macos portable ## Run the extended tests, and check licenses and packages (takes hours)
 	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release -p harness --test exercises
 	@EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --release -p harness \
 		--test verdicts
