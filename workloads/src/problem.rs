@@ -72,23 +72,23 @@ problems! {
         "The node exited in the middle of writing a line.",
         "Write each message with its newline in one go, and flush before exiting.";
     UnknownSource = "unknown-source", Protocol,
-        "A message has an unknown sender in src.",
+        "A message's `src` field names an unknown sender.",
         "src is the node's own id: the node_id of init, not a fixed name.";
     ForeignSource = "foreign-source", Note,
-        "A message's src is not the node that sent it. A node may use a different src only \
-         when it forwards a client request.",
+        "A message's `src` field does not match the node that sent it. A node may set `src` to an \
+         ID other than its own only when forwarding a client request.",
         "";
     UnknownDestination = "unknown-destination", Protocol,
-        "A message has an unknown recipient in dest.",
+        "A message's `dest` field names an unknown recipient.",
         "Answer to the src of the request; send to peers by the ids in node_ids of init.";
     ForbiddenService = "forbidden-service", Protocol,
         "A message is addressed to a service, but this run does not allow services.",
         "Keep the state in the nodes, and send messages only to clients and to the node_ids of init.";
     MissingInReplyTo = "missing-in-reply-to", Protocol,
-        "A message to a client has no in_reply_to.",
+        "A message to a client has no `in_reply_to` field.",
         "Copy the request's msg_id into the answer's in_reply_to.";
     BadInReplyTo = "bad-in-reply-to", Protocol,
-        "in_reply_to is not a number.",
+        "A response's `in_reply_to` field is not a number.",
         "in_reply_to is the request's msg_id as a number: 3, not \"3\".";
     ReplyToNobody = "reply-to-nobody", Protocol,
         "A client received a response to a request that it never sent.",
@@ -112,22 +112,22 @@ problems! {
         "A request received more than one response.",
         "";
     NullForList = "null-for-list", Note,
-        "A response contains null instead of a list, which is how Go encodes a nil slice. \
-         Splitbrain and Maelstrom treat null as an empty list, but stricter clients reject it.",
+        "A response contains `null` instead of a list. Go encodes a nil slice as `null`. \
+         Splitbrain and Maelstrom treat `null` as an empty list, but stricter clients reject it.",
         "Begin with an empty list: in Go, list := []int{}.";
     DecimalNumber = "decimal-number", Note,
-        "A response contains an integer with a decimal point, such as 3.0. Splitbrain treats 3.0 \
-         as 3, but Maelstrom and stricter clients reject it.",
+        "A response contains a floating-point number where an integer is expected (`3.0` instead \
+         of `3`). Splitbrain treats `3.0` as `3`, but Maelstrom and stricter clients reject it.",
         "Keep whole numbers in a type for whole numbers, not in a double.";
     LeftOutField = "left-out-field", Note,
         "A response omits a list, number or boolean field. Splitbrain treats the missing field as \
-         [], 0 or false, but Maelstrom and stricter clients reject the response.",
+         `[]`, `0` or `false`, but Maelstrom and stricter clients reject the response.",
         "Write the field also when it is empty: in Go, without omitempty.";
     ByteOrderMark = "byte-order-mark", Note,
         "A line on stdout starts with a byte order mark, which was ignored.",
         "Write UTF-8 without it; in C#, new UTF8Encoding(false).";
     StdoutLog = "stdout-log", Note,
-        "A line on stdout was ignored because it is not a message (--lenient).",
+        "A line on stdout is not a message. The line was ignored because `--lenient` is set.",
         "Print logs to stderr.";
     NotReading = "not-reading", Note,
         "The node did not read its stdin fast enough, so messages to it were dropped.",
@@ -139,17 +139,17 @@ problems! {
         "The node exited unexpectedly.",
         "Look at the last lines of its stderr below.";
     NoInitOk = "no-init-ok", Progress,
-        "The node did not respond to init in time.",
+        "The node did not respond to `init` in time.",
         "The usual cause is output that is not flushed.";
     NoSetupOk = "no-setup-ok", Progress,
-        "The node did not respond in time to the workload's setup request, such as topology.",
+        "The node did not respond in time to the workload's setup request, such as `topology`.",
         "Answer it like any request: type with _ok, and in_reply_to.";
     EndlessLoop = "endless-loop", Progress,
         "The node kept computing for longer than the timeout without responding to a pending \
          request. In virtual time, an endless loop stops the run.",
         "Look for a loop whose condition never changes, beginning at what the message leads to. If it needs that long, allow it with --cpu-limit S.";
     InitRefused = "init-refused", Progress,
-        "The node responded to init with something other than init_ok.",
+        "The node responded to `init` with something other than `init_ok`.",
         "Answer {\"type\":\"init_ok\",\"in_reply_to\":...} with the msg_id of the init.";
 }
 

@@ -6,9 +6,9 @@ use super::markdown::{NOTICE, block, paragraph};
 
 pub(crate) fn page() -> String {
     let intro = paragraph(
-        "This page lists the anomalies that checks can report, under the names used in verdicts. \
-         Run `splitbrain explain NAME` to see an entry in your terminal. For protocol errors, \
-         crashes and startup failures, see the [wire \
+        "This page lists the anomalies that checks can report. Each heading is the name that \
+         appears in failure reports. Run `splitbrain explain NAME` to see an entry in your \
+         terminal. For protocol errors, crashes and startup failures, see the [wire \
          protocol](protocol.md#protocol-errors-and-warnings).",
     );
     let mut sections = vec![format!("# Anomalies\n\n{NOTICE}\n{intro}")];

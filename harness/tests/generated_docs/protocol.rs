@@ -37,12 +37,12 @@ fn envelope() -> String {
             ["`dest`", "The recipient."],
             [
                 "`body`",
-                "A JSON object. Bodies sent between nodes can contain any fields and are \
-                 delivered unchanged.",
+                "A JSON object. In messages between nodes, the body can contain arbitrary fields \
+                 and is delivered unchanged.",
             ],
             [
                 "`id`",
-                "A message ID that Splitbrain assigns for debugging. Nodes do not need to set it.",
+                "A message ID that Splitbrain assigns for debugging. Nodes can omit this field.",
             ],
         ]
         .map(|row| row.map(str::to_owned).to_vec()),
@@ -105,9 +105,9 @@ fn errors() -> String {
 
 fn problems() -> String {
     let intro = paragraph(
-        "Splitbrain records each of these problems and quotes the offending line, if there is \
-         one. Unless noted otherwise, the run continues after a problem. Each problem fails the \
-         check listed next to it in the table. Warnings do not affect the verdict.",
+        "Splitbrain records each of these problems and quotes the offending line, if there is one. \
+         Unless noted otherwise, the run continues after a problem. The Check column shows which \
+         check fails when the problem occurs. Warnings do not affect the verdict.",
     );
     let rows = all_problems().map(|problem| {
         let judge = match problem.judge {

@@ -36,9 +36,9 @@ pub(crate) fn page() -> String {
         "This page shows how well the built-in suites distinguish correct programs from broken \
          ones. [`check-suite`](suites.md#mutation-testing) derives the variants below from each \
          suite's correct program. `make suite-mutation` grades the variants with seed 1 and \
-         updates this page. Add `SUITES=\"counter raft\"` to grade only some suites. In the \
-         tables, \"n/a\" means that the variant cannot differ from the correct program, and an \
-         empty cell means that the variant was not graded.",
+         updates this page. To run only specific suites, pass a list such as `SUITES=\"counter \
+         raft\"`. In the tables, \"n/a\" means that the variant cannot differ from the correct \
+         program, and an empty cell means that the variant was not graded.",
     );
     let results = results();
     let broken = paragraph(

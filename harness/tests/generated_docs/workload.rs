@@ -103,8 +103,8 @@ fn requests(info: &Workload) -> String {
     let mut required: Vec<String> = info.required().iter().map(|one| code(one.kind)).collect();
     required.dedup();
     let least = paragraph(&format!(
-        "To pass, a run needs at least one acknowledged {}.",
-        required.join(" and one acknowledged ")
+        "A run can pass only if each required operation ({}) succeeds at least once.",
+        required.join(", ")
     ));
     requests.join("\n") + "\n" + &least
 }

@@ -80,7 +80,7 @@ fn row(bug: &Bug) -> Vec<String> {
 /// The programs in Python.
 fn exercises() -> String {
     let intro = paragraph(
-        "Each of these bugs is detected by a run with its exercise's default \
+        "Each of these bugs is detected by running its exercise with the default \
                            options.",
     );
     let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);

@@ -6,8 +6,8 @@ use super::AnomalyDef;
 pub const OF_CLUSTERS: &[AnomalyDef] = &[
     AnomalyDef {
         name: "no-program",
-        meaning: "A program's directory does not exist. Splitbrain looks in --dir for a \
-                  subdirectory with the name given in the scenario.",
+        meaning: "A program's directory does not exist. The directory passed to `--dir` must \
+                  contain a subdirectory with the name given in the scenario.",
         example: "\
 splitbrain cluster quorum-kv --dir work
 work/peer0  work/peer1  work/client      <- work/peer2 is missing",
@@ -15,7 +15,7 @@ work/peer0  work/peer1  work/client      <- work/peer2 is missing",
     AnomalyDef {
         name: "build-failed",
         meaning: "A program's build command failed. The report quotes the last lines of the build \
-                  output. The full output is in nodes/NAME.build.stderr.log in the run \
+                  output. The full output is in `nodes/NAME.build.stderr.log` in the run \
                   directory.",
         example: "\
 go build -o /dev/null .
@@ -24,7 +24,7 @@ go build -o /dev/null .
     AnomalyDef {
         name: "never-ready",
         meaning: "A program exited during startup or did not accept connections in time. Common \
-                  causes include listening on a fixed port instead of PORT, waiting for peers \
+                  causes include listening on a fixed port instead of `$PORT`, waiting for peers \
                   before listening, and crashing during initialization. Check the program's \
                   output.",
         example: "\
@@ -34,7 +34,7 @@ http.ListenAndServe(\":8080\", nil)      <- nothing listens on 12345",
     AnomalyDef {
         name: "exited-early",
         meaning: "A program exited while other programs still needed it. The usual cause is a \
-                  panic or a call to log.Fatal when a peer does not respond.",
+                  panic or a call to `log.Fatal` when a peer does not respond.",
         example: "\
 (the link from peer0 to peer2 is cut)
 peer0: log.Fatal(err)      <- must keep running when a peer is unreachable",
@@ -50,7 +50,8 @@ client -> peer2  GET k1    peer2 waits for peer0 forever   <- the client hangs t
     AnomalyDef {
         name: "no-file",
         meaning: "A program did not write an expected file. Each program runs in its own \
-                  directory, and file paths are relative to this run's copy of --dir.",
+                  directory. File paths in the scenario are relative to the run's copy of the \
+                  `--dir` directory.",
         example: "\
 the scenario expects client/result.txt
 the client wrote /tmp/result.txt      <- must be in the client's working directory",
@@ -72,7 +73,7 @@ client: exit status 1      <- expected 0
     },
     AnomalyDef {
         name: "wrong-answer",
-        meaning: "A program did not respond to a GET request or responded with an unexpected \
+        meaning: "A program either did not respond to a GET request or returned an unexpected \
                   status or body. The request was sent directly to the program, so faults did not \
                   affect it.",
         example: "\
@@ -83,8 +84,9 @@ GET /kv/k1 of peer2
         name: "no-traffic",
         meaning: "The scenario requires traffic on a link, but no data was sent over it, so the \
                   result cannot have come from the other programs. Programs must connect to each \
-                  other using PEER_<NAME>_HOST and PEER_<NAME>_PORT. They must not use fixed ports \
-                  or shared files.",
+                  other at the addresses in the `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT` \
+                  environment variables. Do not communicate through hard-coded ports or shared \
+                  files.",
         example: "\
 client -> peer0  PUT /kv/k1 \"alpha\"
 peer0 -> client  200      <- peer0 never sent anything to peer1 or peer2",
@@ -103,8 +105,8 @@ peer0 -> client  200      <- only one replica can have the value",
         name: "never-acknowledged",
         meaning: "No HTTP write was acknowledged, or no read returned a value, so nothing could be \
                   checked. The usual cause is that the program expects a different path, method or \
-                  body than the scenario sends. Describe your program's API in [workload.write] \
-                  and [workload.read].",
+                  body than the scenario sends. Describe your program's API in the scenario's \
+                  `[workload.write]` and `[workload.read]` tables.",
         example: "\
 c0 -> peer0  PUT /kv/k1 \"c0-1\"
 peer0 -> c0  404 page not found      <- the program serves /store/k1",
@@ -113,9 +115,10 @@ peer0 -> c0  404 page not found      <- the program serves /store/k1",
         name: "version-tie",
         meaning: "Two values for the same key have the same version, so replicas cannot determine \
                   which is newer and may diverge. The usual cause is using a plain counter as the \
-                  version: two coordinators that write concurrently pick the same number. Add the \
-                  coordinator's name as a tiebreaker. If your tiebreaker is not visible in \
-                  responses, set version = \"none\".",
+                  version: two coordinators that write concurrently pick the same number. Include \
+                  the coordinator's name in the version to break ties. If your responses do not \
+                  include the tiebreaker, remove `{version}` from the scenario's response \
+                  patterns.",
         example: "\
 c0 -> peer0  PUT /kv/k1 \"a\"    peer0 -> c0  version 1
 c1 -> peer1  PUT /kv/k1 \"b\"    peer1 -> c1  version 1      <- same version as \"a\"",

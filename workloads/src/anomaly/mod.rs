@@ -59,10 +59,10 @@ n1 -> n2  request_vote_ok term 3 granted     <- second vote in the same term",
     },
     AnomalyDef {
         name: "refused-cas",
-        meaning: "A compare-and-set was rejected although its key held the expected value for the \
-                  whole operation. The node may be comparing against a stale replica, or returning \
-                  error 20 or 22 after a conflict or timeout. Report conflicts and timeouts with \
-                  error 11 instead.",
+        meaning: "A compare-and-set was rejected even though the key held the expected value \
+                  throughout the operation. The node may be comparing against a stale replica, or \
+                  returning error 20 or 22 after a conflict or timeout. Use error 11 \
+                  (`temporarily-unavailable`) for conflicts and timeouts.",
         example: "\
 c1 -> n0  write x 7           n0 -> c1  write_ok
 c1 -> n0  cas x from 7 to 8   n0 -> c1  error 22   <- x is 7
@@ -141,9 +141,10 @@ c2 -> n1  read            n1 -> c2  read_ok 0      <- n0 returned 5",
     },
     AnomalyDef {
         name: "lost-add",
-        meaning: "An acknowledged add is missing from the counter (a lost update). The node may \
-                  not be replicating its adds. Another common cause is a read-modify-write race, \
-                  in which two nodes read the same total and one overwrites the other's result.",
+        meaning: "An acknowledged add is missing from the counter (a lost update). The node might \
+                  not be replicating adds to its peers. Another common cause is a \
+                  read-modify-write race, in which two nodes read the same total and one \
+                  overwrites the other's result.",
         example: "\
 n0 has 5, n1 has 5
 c1 -> n0  add 1 : n0 writes 6     c2 -> n1  add 1 : n1 writes 6
@@ -154,7 +155,7 @@ c1 -> n0  read                    n0 -> c1  read_ok 6   <- expected 7",
         name: "phantom-add",
         meaning: "The counter is larger than the sum of all adds or has a value that no subset of \
                   the adds can produce. The usual cause is a merge that is not idempotent: a node \
-                  adds up the counts it receives, so a duplicated or repeated message counts \
+                  adds up the counts it receives, so a duplicated or resent message is counted \
                   twice.",
         example: "\
 c1 -> n0  add 5           n0 -> c1  add_ok
@@ -202,8 +203,8 @@ c1 -> n0  kv_read x                    n0 -> c1  kv_read_ok \"a\" ts 10   <- it 
     AnomalyDef {
         name: "lost-write",
         meaning: "An acknowledged write is missing, although no newer write replaced it. The \
-                  node's merge may ignore updates to existing keys, or the node may have lost its \
-                  in-memory state when it was killed.",
+                  node's merge function may be ignoring updates to existing keys, or the node may \
+                  have lost its in-memory state when it was killed.",
         example: "\
 c1 -> n0  write x \"a\"    n0 -> c1  write_ok ts 10
 (n0 is killed and restarted)
@@ -228,9 +229,9 @@ n0 -> c1  kv_read_ok null   <- expected error 20",
     },
     AnomalyDef {
         name: "wrong-updated",
-        meaning: "A merge reported the wrong number of updated entries. Count an entry only if its \
-                  key is new or its timestamp is greater than the stored one. Merging the same \
-                  entry again changes nothing.",
+        meaning: "A merge reported the wrong number of updated entries. Count an entry as updated \
+                  only if its key is new or its timestamp is greater than the stored timestamp. \
+                  Merging the same entry a second time must have no effect.",
         example: "\
 c1 -> n0  kv_merge {x: \"a\", ts 10}    n0 -> c1  kv_merge_ok updated 1
 c1 -> n0  kv_merge {x: \"a\", ts 10}    n0 -> c1  kv_merge_ok updated 1   <- expected 0",
@@ -247,16 +248,18 @@ c1 -> n0  kv_put x \"b\" [0,1]    n0 -> c1  kv_put_ok written   <- expected conf
     },
     AnomalyDef {
         name: "phantom-sibling",
-        meaning: "A get returned a value that was never written to that key, or returned it with \
-                  the wrong vector clock. A value must keep the clock that it was written with.",
+        meaning: "A read returned either a value that was never written to the key or a value with \
+                  the wrong vector clock. A value's vector clock must not change after the value \
+                  is written.",
         example: "\
 c1 -> n0  kv_put x \"a\" [1,0]    n0 -> c1  kv_put_ok written
 c1 -> n0  kv_get x              n0 -> c1  kv_get_ok \"a\" [2,0]   <- the clock was [1,0]",
     },
     AnomalyDef {
         name: "duplicate-sibling",
-        meaning: "A get returned the same value with the same vector clock twice. The usual cause \
-                  is appending replicated values to a list without checking for duplicates.",
+        meaning: "A read returned two copies of the same value with the same vector clock. The \
+                  usual cause is appending replicated values to a list without checking for \
+                  duplicates.",
         example: "\
 c1 -> n0  kv_put x \"a\" [1,0]    n0 -> c1  kv_put_ok written
 n0 -> n1  x: \"a\" [1,0]          (arrives twice)
@@ -264,9 +267,10 @@ c2 -> n1  kv_get x              n1 -> c2  kv_get_ok \"a\" [1,0], \"a\" [1,0]",
     },
     AnomalyDef {
         name: "dominated-sibling",
-        meaning: "A get returned a value whose vector clock is dominated by another value's clock. \
-                  When you store a value, remove the siblings that it dominates. Do not store a \
-                  value that is already dominated.",
+        meaning: "A read returned a value whose vector clock is dominated by another value's \
+                  clock. When you store a value, remove any siblings whose clocks are dominated by \
+                  the new value's clock. Discard an incoming value if a stored value's clock \
+                  dominates the incoming clock.",
         example: "\
 c1 -> n0  kv_put x \"a\" [1,0]    n0 -> c1  kv_put_ok written
 c1 -> n0  kv_put x \"b\" [2,0]    n0 -> c1  kv_put_ok written
@@ -274,10 +278,10 @@ c1 -> n0  kv_get x              n0 -> c1  kv_get_ok \"a\" [1,0], \"b\" [2,0]",
     },
     AnomalyDef {
         name: "lost-sibling",
-        meaning: "The value of an acknowledged put is missing, although no other value's vector \
-                  clock dominates its clock. Common causes include overwriting concurrent values, \
-                  comparing clocks by their sum or by a single entry, and losing in-memory state \
-                  when a node is killed.",
+        meaning: "The value of an acknowledged put is missing, although no value with a dominating \
+                  vector clock has superseded it. Common causes include overwriting concurrent \
+                  values, comparing clocks by their sum or by a single entry, and losing in-memory \
+                  state when a node is killed.",
         example: "\
 c1 -> n0  kv_put x \"a\" [1,0]    n0 -> c1  kv_put_ok written
 c1 -> n0  kv_put x \"b\" [0,1]    n0 -> c1  kv_put_ok conflict 2
@@ -286,8 +290,8 @@ c1 -> n0  kv_get x              n0 -> c1  kv_get_ok \"b\" [0,1]   <- \"a\" is lo
     AnomalyDef {
         name: "unresolved",
         meaning: "More than one value remains after a resolve operation whose vector clock \
-                  dominates all siblings. A resolve operation must replace every value that its \
-                  clock dominates.",
+                  dominates all siblings. A resolve operation must replace every value whose \
+                  vector clock is dominated by the operation's clock.",
         example: "\
 (x has \"a\" [1,0] and \"b\" [0,1])
 c1 -> n0  kv_resolve x \"ab\" [1,1]    n0 -> c1  kv_resolve_ok resolved
@@ -305,8 +309,8 @@ c2 -> n1  digest    n1 -> c2  digest_ok \"77c3\" count 2   <- the same set",
     },
     AnomalyDef {
         name: "wrong-count",
-        meaning: "The count in a digest response is not the size of the set. The node may be \
-                  counting duplicates or losing elements.",
+        meaning: "The `count` field of a digest response does not match the size of the node's \
+                  set. The node may be counting duplicates or losing elements.",
         example: "\
 c1 -> n0  broadcast 17    n0 -> c1  broadcast_ok
 c1 -> n0  broadcast 17    n0 -> c1  broadcast_ok
@@ -314,9 +318,9 @@ c1 -> n0  digest          n0 -> c1  digest_ok \"a0f1\" count 2   <- expected 1",
     },
     AnomalyDef {
         name: "wrong-match",
-        meaning: "A sync reported a match for different sets, or a mismatch for equal sets. To \
-                  compute `match`, compare the digest in the request with the digest of the \
-                  node's own set.",
+        meaning: "A sync response reported a match when the two sets differed, or a mismatch when \
+                  they were equal. To compute `match`, compare the digest in the request with the \
+                  digest of the node's own set.",
         example: "\
 c1 -> n0  digest                           n0 -> c1  digest_ok \"a0f1\" count 2
 c1 -> n0  digest_sync \"xyz\" null           n0 -> c1  digest_sync_ok match true",
@@ -324,7 +328,8 @@ c1 -> n0  digest_sync \"xyz\" null           n0 -> c1  digest_sync_ok match true
     AnomalyDef {
         name: "wrong-transferred",
         meaning: "A sync reported the wrong number of transferred elements. Count the elements \
-                  that the node had before the sync, excluding those in remote_messages.",
+                  that the node had before the sync, excluding those in the request's \
+                  `remote_messages` field.",
         example: "\
 (n0 has 1, 2, 3)
 c1 -> n0  digest_sync \"xyz\" [1, 9]
@@ -332,9 +337,9 @@ n0 -> c1  digest_sync_ok match false transferred 1   <- expected 2 (elements 2 a
     },
     AnomalyDef {
         name: "wrong-local-messages",
-        meaning: "The list in a sync response does not match the node's set or contains a \
-                  duplicate. Return every element that the node has, including those that the \
-                  other side already has.",
+        meaning: "The `local_messages` list in a sync response either contains a duplicate or does \
+                  not match the node's set. Return every element that the node has, including \
+                  those that the other side already has.",
         example: "\
 (n0 has 1, 2, 3)
 c1 -> n0  digest_sync \"xyz\" [1]
@@ -342,8 +347,8 @@ n0 -> c1  digest_sync_ok match false local_messages [2, 3]   <- 1 is missing",
     },
     AnomalyDef {
         name: "missing-union",
-        meaning: "A node did not store the elements that it received in a sync. After a sync, both \
-                  sides must hold the union of their sets.",
+        meaning: "A node did not store the elements that it received during a sync exchange. \
+                  After a sync, both sides must hold the union of their sets.",
         example: "\
 (n0 has 1 and 2)
 c1 -> n0  digest_sync \"xyz\" [9]    n0 -> c1  digest_sync_ok match false
@@ -375,10 +380,11 @@ c1 -> n0  read    n0 -> c1  error 11 \"no leader\"   <- still no leader",
     AnomalyDef {
         name: "unavailable",
         meaning: "Too many requests failed or timed out. Without faults, a node must complete \
-                  nearly all requests of each type. Some workloads require the same availability \
-                  during faults. Use --availability to set the minimum fraction of requests that \
-                  must succeed. A handler may be returning an error or never responding, or the \
-                  node may be waiting for an unreachable peer during a partition.",
+                  nearly all requests of each type. Some workloads also require nodes to remain \
+                  available during faults. Use `--availability` to set the minimum fraction of \
+                  requests that must succeed. A handler may be returning an error or never \
+                  responding, or the node may be waiting for an unreachable peer during a \
+                  partition.",
         example: "\
 (n0 is cut off from n1)
 c1 -> n0  add 3
@@ -387,9 +393,10 @@ n0 -> n1  forward add 3   (dropped)
     },
     AnomalyDef {
         name: "too-many-messages",
-        meaning: "The nodes exchanged more messages per client operation than --max-msgs-per-op \
-                  allows. Messages to services count too. Batch several values into one message, \
-                  and do not send a value back to the node that it came from.",
+        meaning: "The nodes exchanged more messages per client operation than `--max-msgs-per-op` \
+                  allows. Messages to built-in services such as `lin-kv` also count toward the \
+                  limit. Batch several values into one message, and do not send a value back to \
+                  the node that it came from.",
         example: "\
 --max-msgs-per-op 20
 c1 -> n0  broadcast 17

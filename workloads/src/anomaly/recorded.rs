@@ -80,10 +80,10 @@ pub const RECORDED: &[AnomalyDef] = &[
     },
     AnomalyDef {
         name: "taken-twice",
-        meaning: "Duplicate dequeue: a value that was added once was removed twice. Common causes \
-                  include redelivering a value when the first consumer is slow to acknowledge it, \
-                  delivering the same value from two nodes, and executing a retried request \
-                  twice.",
+        meaning: "Duplicate dequeue: a value that was added only once was removed twice. Common \
+                  causes include redelivering a value when the first consumer is slow to \
+                  acknowledge it, delivering the same value from two nodes, and executing a \
+                  retried request twice.",
         example: "\
 0: |- enqueue 1 -|  |- dequeue 1 -|
 1:                                     |- dequeue 1 -|   <- already dequeued",
@@ -117,9 +117,9 @@ pub const RECORDED: &[AnomalyDef] = &[
     },
     AnomalyDef {
         name: "missed-value",
-        meaning: "An operation returned an empty result although a value was known to be present, \
-                  or a read missed a value that was added before the read started. The usual cause \
-                  is reading from a lagging replica.",
+        meaning: "Either an operation returned an empty result while a value was known to be \
+                  present, or a read missed a value that had been added before the read started. \
+                  The usual cause is reading from a lagging replica.",
         example: "\
 0: |- enqueue 1 -|
 1:                  |- dequeue null -|   <- the queue contained 1",
@@ -153,8 +153,8 @@ pub const RECORDED: &[AnomalyDef] = &[
     },
     AnomalyDef {
         name: "released-unheld",
-        meaning: "A process successfully released a lock that it did not hold. A release must be \
-                  rejected unless it comes from the holder.",
+        meaning: "A process successfully released a lock that it did not hold. Only the process \
+                  that holds a lock may release it.",
         example: "\
 0: |- acquire -|
 1:                |- release -|   <- process 0 holds the lock",
@@ -171,15 +171,15 @@ pub const RECORDED: &[AnomalyDef] = &[
     AnomalyDef {
         name: "same-place",
         meaning: "Duplicate offset: two values have the same offset in a log. The usual cause is \
-                  that two nodes both assign offsets.",
+                  that two nodes assign offsets independently.",
         example: "\
 0: |- append 7 = 0 -|
 1:                      |- append 8 = 0 -|   <- 7 is already at offset 0",
     },
     AnomalyDef {
         name: "two-places",
-        meaning: "Duplicate append: a value that was appended once appears at two offsets in a \
-                  log. The usual cause is a request that is retried after a lost response and \
+        meaning: "Duplicate append: a value that was appended only once appears at two offsets in \
+                  a log. The usual cause is a request that is retried after a lost response and \
                   executed twice.",
         example: "\
 0: |- append 7 = 0 -|  |- append 8 = 1 -|
@@ -187,8 +187,8 @@ pub const RECORDED: &[AnomalyDef] = &[
     },
     AnomalyDef {
         name: "too-far",
-        meaning: "Offset out of range: a value's offset is too high for the number of values that \
-                  were appended. The usual cause is skipping offsets, for example by advancing the \
+        meaning: "Offset out of range: a value's offset is higher than the number of appends can \
+                  account for. The usual cause is skipping offsets, for example by advancing the \
                   offset after a failed append or by counting bytes instead of entries.",
         example: "\
 0: |- append 7 -|
@@ -197,18 +197,20 @@ pub const RECORDED: &[AnomalyDef] = &[
     AnomalyDef {
         name: "seen-after-removal",
         meaning: "An element was observed after its removal, although it was not added again. The \
-                  read may have been served by a replica that had not received the removal, or \
-                  replicas may be merged by set union, which resurrects removed elements.",
+                  read may have been served by a replica that had not received the removal, or the \
+                  replicas may be merging their state by set union, which resurrects removed \
+                  elements.",
         example: "\
 0: |- add 1 -|  |- remove 1 -|
 1:                               |- contains 1 = true -|   <- it was removed",
     },
     AnomalyDef {
         name: "no-order",
-        meaning: "No valid order of the operations explains their results. For linearizability, an \
-                  order is valid if it respects real time. Splitbrain ruled out every possible \
-                  order. No single operation is at fault, so look at all the operations in the \
-                  counterexample. The usual cause is a response from a lagging replica.",
+        meaning: "No valid ordering of the operations is consistent with their results. For \
+                  linearizability, an order is valid if it respects real time. Splitbrain ruled \
+                  out every possible order. No single operation is at fault, so look at all the \
+                  operations in the counterexample. The usual cause is a response from a lagging \
+                  replica.",
         example: "\
 0: |- write 3 -| |- write 3 -| |- read 1 -| |- read 2 -| |- read 1 -|  <- 1 again
 1:                  |-------------------- write 1 --------------------|

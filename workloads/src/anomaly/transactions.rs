@@ -8,8 +8,8 @@ pub(super) const OF_TRANSACTIONS: &[AnomalyDef] = &[
         name: "altered-txn",
         meaning: "The response to a transaction does not match the requested micro-operations. The \
                   response must repeat every micro-operation in order, changing nothing except the \
-                  results of reads. Common causes include omitting the writes and converting keys \
-                  to strings.",
+                  results of reads. Common causes include converting keys to strings and omitting \
+                  writes from the response.",
         example: "\
 c1 -> n0  txn [w 1 17] [r 2 null]
 n0 -> c1  txn_ok [r 2 42]   <- the write is missing",
