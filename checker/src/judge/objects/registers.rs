@@ -215,8 +215,8 @@ impl Object for Registers {
             ),
             (Kind::CasCycle, cycle) => (
                 format!(
-                    "{}, but each of these operations depends on a value that only another of them \
-                     wrote.",
+                    "{}, but these operations form a cycle. Each depends on a value that was \
+                     written only by one of the others.",
                     explainer.describe_all(cycle)
                 ),
                 Vec::new(),
