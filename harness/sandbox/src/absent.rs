@@ -1,32 +1,32 @@
-//! A system without any layer: programs run as they are, and verdicts say so.
+//! Stub for unsupported platforms. Programs run unconfined, which the verdict records.
 
 use std::io;
 use std::process::Command;
 
 use crate::{Layers, Policy};
 
-/// Whether this system can have a sandbox; [`Layers::probe`] says what the machine allows.
+/// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
 pub const EXISTS: bool = false;
 
-/// Confines nothing.
+/// A no-op sandbox.
 #[derive(Debug)]
 pub struct Sandbox(());
 
 impl Sandbox {
-    /// Prepares nothing.
+    /// Creates a no-op sandbox.
     ///
     /// # Errors
-    /// None on this system.
+    /// Never fails on this platform.
     pub fn new(_policy: &Policy, _layers: Layers) -> io::Result<Self> {
         Ok(Self(()))
     }
 
-    /// Leaves the command as it is.
+    /// Leaves the command unchanged.
     pub fn wrap(self, _command: &mut Command) {}
 }
 
 impl Layers {
-    /// None of them.
+    /// Returns an empty set of layers.
     #[must_use]
     pub fn probe() -> Self {
         Self::default()

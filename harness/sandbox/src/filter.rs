@@ -1,4 +1,4 @@
-//! The seccomp filters: system calls that reach what neither namespaces nor Landlock separate.
+//! Seccomp filters that deny system calls which neither namespaces nor Landlock isolate.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,23 +11,23 @@ use seccompiler::{
 
 use crate::{Layers, Policy};
 
-/// A call, and conditions on its arguments that all hold if it is refused.
+/// A system call number and conditions on its arguments. The call is denied if all of them hold.
 type Refusal = (i64, Vec<(u8, SeccompCmpOp, i32)>);
 
-/// Calls that look as if the kernel did not have them.
+/// System calls that fail with `ENOSYS`, as if the kernel did not implement them.
 const ABSENT: [i64; 14] = [
-    // Key rings belong to the user.
+    // Keyrings are shared by all processes of a user.
     libc::SYS_add_key,
     libc::SYS_keyctl,
     libc::SYS_request_key,
-    // Their requests stand in memory, where no filter sees them.
+    // These pass their requests in memory, which a filter cannot inspect.
     libc::SYS_clone3,
     libc::SYS_io_uring_setup,
-    // Other processes.
+    // Access to other processes.
     libc::SYS_pidfd_getfd,
     libc::SYS_process_vm_readv,
     libc::SYS_process_vm_writev,
-    // The usual ways into the kernel.
+    // Common vectors for attacks on the kernel.
     libc::SYS_bpf,
     libc::SYS_perf_event_open,
     libc::SYS_setns,
@@ -36,7 +36,7 @@ const ABSENT: [i64; 14] = [
     libc::SYS_userfaultfd,
 ];
 
-/// What an IPC namespace would separate.
+/// System calls that are denied when there is no IPC namespace to isolate them.
 const IPC: [i64; 13] = [
     libc::SYS_mq_open,
     libc::SYS_mq_unlink,
@@ -53,7 +53,7 @@ const IPC: [i64; 13] = [
     libc::SYS_shmget,
 ];
 
-/// One filter for each error that calls get.
+/// Builds the filters, one for each errno that denied system calls return.
 pub(crate) fn filters(policy: &Policy, layers: Layers) -> Result<Vec<BpfProgram>, BackendError> {
     if !layers.seccomp {
         return Ok(Vec::new());
@@ -75,7 +75,7 @@ fn absent(policy: &Policy, layers: Layers) -> Vec<Refusal> {
     let mut all = vec![
         (libc::SYS_ptrace, other_requests.into_iter().collect()),
         with_flag(libc::SYS_clone, 0, libc::CLONE_NEWUSER),
-        // Ways past a tracer.
+        // These would let a process evade the tracer.
         with_flag(libc::SYS_clone, 0, libc::CLONE_UNTRACED),
         with_flag(libc::SYS_clone, 0, libc::CLONE_PARENT),
         with_flag(
@@ -107,7 +107,7 @@ fn sockets(policy: &Policy, layers: Layers) -> Vec<Refusal> {
     }
     if !layers.separates_named_sockets(policy.has_network) {
         all.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
-        // One of such a pair can still send to any name.
+        // A datagram socket from `socketpair` can still send to any address.
         let kinds = [libc::SOCK_DGRAM, libc::SOCK_RAW];
         all.extend(kinds.map(|kind| (libc::SYS_socketpair, vec![(1, MaskedEq(0xf), kind)])));
     }
@@ -140,8 +140,8 @@ fn compile(refusals: Vec<Refusal>, errno: i32) -> Result<BpfProgram, BackendErro
     .try_into()
 }
 
-/// On x86-64 every call has a second number, which the library does not know. Other processors
-/// have no numbers so high, and refuse them in the same way.
+/// Returns a filter prefix that rejects x32 system calls, which seccompiler does not handle. The
+/// prefix is harmless on other architectures, which have no system call numbers this high.
 fn without_x32() -> [sock_filter; 3] {
     let steps = [
         (libc::BPF_LD | libc::BPF_ABS, 0, 0),

@@ -1,24 +1,24 @@
-//! What this machine can enforce, and what stays open without it.
+//! The isolation mechanisms that the host supports, and the gaps that missing ones leave.
 
 use crate::is_root;
 
-/// The versions of Landlock from which it lets files move between directories, and from which it
-/// bounds truncation, signals with abstract sockets, and sockets with a path.
+/// The first Landlock ABI versions that allow moving files between directories, and that restrict
+/// truncation, signals and abstract sockets, and pathname sockets, respectively.
 pub(crate) const MOVES: i32 = 2;
 const TRUNCATION: i32 = 3;
 const SCOPES: i32 = 6;
 const SOCKET_PATHS: i32 = 9;
 
-/// The mechanisms that work here. The default has none.
+/// The available isolation mechanisms. The default value has none.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Layers {
-    /// Namespaces with mounts of their own.
+    /// Whether namespaces, including a private mount namespace, are available.
     pub namespaces: bool,
-    /// The version of Landlock; 0 without it.
+    /// The Landlock ABI version, or 0 if Landlock is unavailable.
     pub landlock: i32,
-    /// Filters of system calls.
+    /// Whether seccomp filters are available.
     pub seccomp: bool,
-    /// Whether a pid namespace has its own `pid_max`, the only limit of processes that binds root.
+    /// Whether `pid_max` is per PID namespace. It is the only process limit that applies to root.
     pub(crate) pid_max: bool,
 }
 
@@ -28,7 +28,7 @@ impl Layers {
             || self.namespaces && (!has_network || self.landlock >= SCOPES)
     }
 
-    /// What a program can reach for lack of a layer, in the words of `docs/concepts/sandbox.md`.
+    /// Returns the gaps that missing layers leave, as named in `docs/concepts/sandbox.md`.
     #[must_use]
     pub fn open(self) -> Vec<&'static str> {
         let shared = !self.namespaces;

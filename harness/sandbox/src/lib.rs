@@ -1,14 +1,14 @@
-//! Confines a process, without privileges, a daemon or a container.
+//! Process sandboxing that requires no privileges, daemon or container.
 //!
-//! A [`Policy`] says what a program may do, and [`Layers`] what this machine can enforce. A
-//! [`Sandbox`] prepares everything beforehand, because between fork and exec only system calls are
-//! allowed. What each layer prevents: `docs/concepts/sandbox.md`.
+//! A [`Policy`] describes what a program may do, and [`Layers`] describes what the host can
+//! enforce. A [`Sandbox`] prepares everything in advance, because only raw system calls are safe
+//! between fork and exec. See `docs/concepts/sandbox.md` for the guarantees of each layer.
 //!
-//! - `view`: which files can be read and written.
-//! - `mounts`, `ruleset`: that view as a mount namespace, and for Landlock.
-//! - `namespaces`: the processes that a pid namespace needs.
-//! - `filter`: seccomp. `limits`: resources and capabilities.
-//! - `linux`: all of it together. `absent`: what other systems have in its place.
+//! - `view`: the readable and writable paths.
+//! - `mounts`, `ruleset`: the view as a mount namespace and as a Landlock ruleset.
+//! - `namespaces`: namespace creation, and the helper processes for a PID namespace.
+//! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
+//! - `linux`: combines the layers. `absent`: a stub for other platforms.
 #![expect(
     unsafe_code,
     reason = "between fork and exec only raw calls are allowed"
@@ -21,7 +21,7 @@
     )
 )]
 
-// Arguments of system calls are taken for 64 bits, and seccompiler reads them as little-endian.
+// System call arguments are assumed to be 64-bit, and seccompiler reads them as little-endian.
 cfg_if::cfg_if! {
     if #[cfg(all(
         target_os = "linux",
@@ -58,22 +58,22 @@ use std::path::PathBuf;
 pub use layers::Layers;
 pub use view::{Access, View};
 
-/// What a program may do.
+/// The permissions of a sandboxed program.
 #[derive(Debug, Clone)]
 pub struct Policy {
-    /// Its files.
+    /// The program's view of the file system.
     pub view: View,
-    /// Its working directory.
+    /// The working directory.
     pub directory: PathBuf,
-    /// Whether it shares the machine's network.
+    /// Whether the program shares the host's network.
     pub has_network: bool,
-    /// Whether its parent traces it, and answers its requests for sockets.
+    /// Whether the parent traces the program and handles its `socket` calls.
     pub is_traced: bool,
-    /// Writable private memory of each process.
+    /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).
     pub memory_bytes: u64,
 }
 
 fn is_root() -> bool {
-    // SAFETY: it has no arguments, and cannot fail.
+    // SAFETY: `getuid` takes no arguments and cannot fail.
     unsafe { libc::getuid() == 0 }
 }

@@ -1,4 +1,4 @@
-//! Limits of resources, and the end of privileges.
+//! Sets resource limits and drops privileges.
 
 use std::io;
 
@@ -10,24 +10,24 @@ pub(crate) const PROCESSES: u64 = 4096;
 const OPEN_FILES: u64 = 4096;
 const FILE_BYTES: u64 = 1 << 30;
 
-/// Root keeps it to run programs that belong to other users; mounts and Landlock bound it.
+/// Retained so that root can run other users' programs. Mounts and Landlock still restrict access.
 const CAP_DAC_OVERRIDE: u32 = 1;
 const CAPABILITY_VERSION: u32 = 0x2008_0522;
 
-/// Resources with their limits.
+/// Pairs of an `RLIMIT_*` resource and its limit.
 #[derive(Debug)]
 pub(crate) struct Limits([(i64, u64); 5]);
 
 impl Limits {
     pub(crate) fn new(policy: &Policy, layers: Layers) -> Self {
-        // Outside a user namespace all threads of the user count.
+        // Outside a user namespace, `RLIMIT_NPROC` counts all of the user's threads.
         let others = if layers.namespaces {
             None
         } else {
             threads_of_machine()
         };
         let all = [
-            // Not the address space: Go, Java and Node.js reserve far more than they use.
+            // Not `RLIMIT_AS`: Go, Java and Node.js reserve far more address space than they use.
             (libc::RLIMIT_DATA, policy.memory_bytes),
             (
                 libc::RLIMIT_NPROC,
@@ -40,7 +40,7 @@ impl Limits {
         Self(all.map(|(resource, most)| (resource.into(), most)))
     }
 
-    /// Lowers the limits, and offers the process first when the machine is out of memory.
+    /// Lowers the limits and makes this process the OOM killer's preferred victim.
     pub(crate) fn apply(&self) -> io::Result<()> {
         // `/proc` may be read-only.
         let _ = while_dumpable(|| crate::write(c"/proc/self/oom_score_adj", b"1000"));
@@ -59,7 +59,7 @@ fn threads_of_machine() -> Option<u64> {
     load.split(['/', ' ']).nth(4)?.parse().ok()
 }
 
-/// Gives up capabilities, the means to gain any, and the descriptors that the harness inherited.
+/// Drops capabilities, sets `no_new_privs`, and marks all descriptors above 2 close-on-exec.
 pub(crate) fn drop_privileges() -> io::Result<()> {
     call!(SYS_prctl, libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)?;
     if call!(SYS_close_range, 3, i32::MAX, libc::CLOSE_RANGE_CLOEXEC).is_err() {
@@ -67,8 +67,8 @@ pub(crate) fn drop_privileges() -> io::Result<()> {
             let _ = call!(SYS_fcntl, descriptor, libc::F_SETFD, libc::FD_CLOEXEC);
         }
     }
-    // Otherwise exec counts as a gain for root, which makes addresses random again. The loop ends
-    // after the last capability, or at once for a process without any.
+    // Drop the bounding set. Otherwise root gains capabilities on exec, which re-enables ASLR. The
+    // loop ends after the last capability, or immediately in an unprivileged process.
     let _ = (0..64)
         .filter(|one| *one != CAP_DAC_OVERRIDE)
         .try_for_each(|one| {

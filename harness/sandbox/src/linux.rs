@@ -1,4 +1,4 @@
-//! The sandbox of Linux: its layers, put together and tried.
+//! The Linux sandbox. Combines the layers and probes which of them work.
 
 use std::ffi::{CStr, CString, OsStr};
 use std::io;
@@ -12,13 +12,13 @@ use crate::layers::MOVES;
 use crate::namespaces::{exit, wait};
 use crate::{Forked, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset};
 
-/// Whether this system can have a sandbox; [`Layers::probe`] says what the machine allows.
+/// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
 pub const EXISTS: bool = true;
 
-/// A system call, with its error. It neither allocates nor locks.
+/// Makes a raw system call and returns an `io::Result`. Does not allocate or take locks.
 macro_rules! call {
     ($name:ident $(, $arg:expr)*) => {
-        // SAFETY: callers pass numbers, and pointers to memory that outlives the call.
+        // SAFETY: callers pass integers, and pointers to memory that outlives the call.
         match unsafe { libc::syscall(libc::$name $(, $arg as libc::c_long)*) } {
             -1 => Err(std::io::Error::last_os_error()),
             result => Ok(result as libc::c_int),
@@ -26,7 +26,7 @@ macro_rules! call {
     };
 }
 
-/// Everything that one process needs to confine itself.
+/// The precomputed state that a process needs to confine itself.
 #[derive(Debug)]
 pub struct Sandbox {
     namespaces: Option<(namespaces::Namespaces, mounts::Mounts)>,
@@ -37,10 +37,10 @@ pub struct Sandbox {
 }
 
 impl Sandbox {
-    /// Prepares these layers.
+    /// Prepares a sandbox that enforces `policy` with the given layers.
     ///
     /// # Errors
-    /// When the kernel refuses a ruleset, or seccomp does not know the processor.
+    /// Fails if the kernel rejects the ruleset, or seccompiler does not support the architecture.
     pub fn new(policy: &Policy, layers: Layers) -> io::Result<Self> {
         let namespaces = || {
             (
@@ -57,7 +57,7 @@ impl Sandbox {
         })
     }
 
-    /// Whether the view is enforced.
+    /// Returns whether the file system view is enforced.
     #[must_use]
     pub fn confines_files(&self) -> bool {
         self.namespaces.is_some() || self.ruleset.is_some()
@@ -70,8 +70,9 @@ impl Sandbox {
         self.namespaces.as_ref().map(|_| directory)
     }
 
-    /// Makes a command run in the sandbox. With namespaces the spawned process stays outside: it is
-    /// the program's parent, shares its process group, and ends as the program does.
+    /// Configures `command` to run in the sandbox. With namespaces, the spawned process stays
+    /// outside the PID namespace as the program's parent. It shares the program's process group and
+    /// mirrors its exit status.
     pub fn wrap(self, command: &mut Command) {
         let enter = move || {
             if let Some((namespaces, _)) = &self.namespaces {
@@ -83,14 +84,14 @@ impl Sandbox {
         unsafe { command.pre_exec(enter) };
     }
 
-    /// Forks a child of this process into the namespaces, as a tracer needs it. The child goes on
-    /// with [`Self::confine`].
+    /// Forks a direct child of this process into the namespaces, as a tracer requires. The child
+    /// must then call [`Self::confine`].
     ///
     /// # Errors
-    /// When there are no more processes or namespaces.
+    /// Fails if a process or namespace cannot be created.
     ///
     /// # Safety
-    /// The child may only make system calls, until it executes a program or exits.
+    /// The child may only make raw system calls until it execs or exits.
     pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<Forked> {
         match sandbox.and_then(|sandbox| sandbox.namespaces.as_ref()) {
             Some((namespaces, _)) => namespaces.fork(),
@@ -101,10 +102,10 @@ impl Sandbox {
         }
     }
 
-    /// Confines the child of [`Self::fork`], for good.
+    /// Irreversibly confines the child created by [`Self::fork`].
     ///
     /// # Errors
-    /// That of the first system call that fails. The program must not be executed then.
+    /// Returns the first system call error. The caller must not exec the program after an error.
     pub fn confine(&self) -> io::Result<()> {
         self.limits.apply()?;
         if let Some((_, mounts)) = &self.namespaces {
@@ -120,12 +121,13 @@ impl Sandbox {
 }
 
 impl Layers {
-    /// Tries them in a child; once in a process.
+    /// Detects the available layers by testing them in a child process. The result is cached.
     pub fn probe() -> Self {
         static FOUND: OnceLock<Layers> = OnceLock::new();
         *FOUND.get_or_init(|| {
             let version = call!(SYS_landlock_create_ruleset, 0, 0, 1).ok();
-            // The first version would fail right programs.
+            // ABI version 1 forbids moving files between directories, which breaks correct
+            // programs.
             let landlock = version.filter(|version| *version >= MOVES).unwrap_or(0);
             let candidates =
                 [(true, true), (false, true), (false, false)].map(|(namespaces, seccomp)| Self {
@@ -168,12 +170,12 @@ fn kernel_version() -> Vec<u32> {
         .collect()
 }
 
-/// A path with a zero byte names no file, and neither does the empty one.
+/// Converts a path to a C string. A path with a NUL byte becomes the equally invalid empty path.
 pub(crate) fn c_path(path: &Path) -> CString {
     CString::new(path.as_os_str().as_bytes()).unwrap_or_default()
 }
 
-/// Writes a file of the kernel.
+/// Writes to an existing kernel file, such as one in `/proc`, without allocating.
 pub(crate) fn write(path: &CStr, text: &[u8]) -> io::Result<()> {
     let file = call!(SYS_openat, libc::AT_FDCWD, path.as_ptr(), libc::O_WRONLY)?;
     let written = call!(SYS_write, file, text.as_ptr(), text.len());

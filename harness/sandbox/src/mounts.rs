@@ -1,4 +1,4 @@
-//! A view as a mount namespace: an empty root in memory, with bind mounts of what can be seen.
+//! Enforces a view with a mount namespace: an empty tmpfs root with the visible paths bind-mounted.
 
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString};
@@ -10,19 +10,19 @@ use libc::{AT_FDCWD, MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
 use crate::limits::PROCESSES;
 use crate::{Access, Layers, View, c_path};
 
-/// The new root is put together on top of this directory, which is the source of no bind mount.
+/// Staging directory for the new root. It is safe to cover because no bind mount uses it as source.
 const STAGE: &str = "/proc";
 const EMPTY: &CStr = c"mode=755";
 const PRIVATE: &CStr = c"mode=1777,size=256m,nr_inodes=65536";
 
-/// What is done to a path.
+/// A setup operation on a path.
 #[derive(Debug)]
 enum Step {
     Directory,
     File,
     Link(CString),
     Bind(CString),
-    /// A file system of a type, with options.
+    /// Mounts a file system with the given type and options.
     Mount(&'static CStr, &'static CStr),
     ReadOnly {
         recursively: bool,
@@ -31,14 +31,14 @@ enum Step {
     PivotRoot,
 }
 
-/// The steps, in their order.
+/// The setup steps, in execution order.
 #[derive(Debug)]
 pub(crate) struct Mounts(Vec<(CString, Step)>);
 
 impl Mounts {
     pub(crate) fn new(view: &View, layers: Layers) -> Self {
         let (root, proc) = (Path::new("/"), Path::new("/proc"));
-        // Ordered by path, so that a directory comes before what is in it.
+        // Ordered by path, so that a directory precedes its contents.
         let mut steps = BTreeMap::<&Path, Vec<Step>>::new();
         let directories = view.passages.iter().map(|dir| dir.as_path()).chain([proc]);
         let links = view
@@ -82,7 +82,7 @@ impl Mounts {
                 Access::Hidden => read_only(c"/dev/null".into()),
             });
         }
-        // The first process of the namespace has the command line of the harness.
+        // Hide the namespace's init process, which has the harness's command line.
         steps
             .entry(proc)
             .or_default()
@@ -105,7 +105,7 @@ impl Mounts {
         Self(all.map(|(path, step)| (staged(path), step)).collect())
     }
 
-    /// Changes the root of a process in new mount and pid namespaces.
+    /// Builds the new root and pivots into it. The caller must be in new mount and PID namespaces.
     pub(crate) fn apply(&self) -> io::Result<()> {
         call!(SYS_mount, 0, c"/".as_ptr(), 0, MS_REC | MS_PRIVATE, 0)?;
         self.0.iter().try_for_each(|(path, step)| step.apply(path))

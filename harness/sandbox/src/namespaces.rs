@@ -1,8 +1,8 @@
-//! User, mount, pid, IPC and network namespaces.
+//! User, mount, PID, IPC and network namespaces.
 //!
-//! Only the children of a process get into its new pid namespace, and the first of them ignores
-//! most signals. So a helper makes the namespaces and forks twice: an init that only waits, and the
-//! program. When the init ends, the kernel kills everything in the namespace.
+//! After `unshare`, only the caller's children enter the new PID namespace, and the first child is
+//! its init, which ignores most signals. A helper therefore creates the namespaces and forks both
+//! an idle init and the program. When init exits, the kernel kills every process in the namespace.
 
 use std::io::{self, Read};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
@@ -14,24 +14,24 @@ use libc::{
 
 use crate::{Policy, write};
 
-/// Maximum time to wait for the end of a namespace.
+/// Maximum time to wait for a killed init process to exit, in seconds.
 const END_TIMEOUT_S: i64 = 2;
 
-/// The side of a fork.
+/// The result of a fork.
 #[derive(Debug)]
 pub enum Forked {
-    /// The new process.
+    /// Returned in the child.
     Child,
-    /// The calling process.
+    /// Returned in the parent.
     Parent {
-        /// The new process.
+        /// The child's process ID.
         child: pid_t,
-        /// Keeps its pid namespace, if it has one.
+        /// Keeps the child's PID namespace alive, if it has one.
         init: Option<Init>,
     },
 }
 
-/// The first process of a pid namespace. Drop it after the others were waited for.
+/// The init process of a PID namespace, killed on drop. Reap the other processes first.
 #[derive(Debug)]
 pub struct Init(pid_t);
 
@@ -47,7 +47,7 @@ impl Drop for Init {
 #[derive(Debug)]
 pub(crate) struct Namespaces {
     flags: c_int,
-    /// User and group are the same inside.
+    /// Identity mappings, so that the user and group IDs are unchanged in the namespace.
     uid_map: String,
     gid_map: String,
 }
@@ -64,7 +64,7 @@ impl Namespaces {
     }
 
     fn unshare(&self) -> io::Result<()> {
-        // In a user namespace root could not read programs that belong to other users.
+        // Try without a user namespace first: in one, root cannot read other users' programs.
         if call!(SYS_unshare, self.flags).is_ok() {
             return Ok(());
         }
@@ -76,12 +76,14 @@ impl Namespaces {
         })
     }
 
-    /// Returns in a child within the namespaces. The caller waits for it, and ends as it does.
+    /// Forks into the namespaces and returns in the child. The parent waits for the child and
+    /// mirrors its exit status.
     pub(crate) fn enter_as_child(&self) -> io::Result<()> {
         let own = call!(SYS_getpid)?;
         self.unshare()?;
         let init = fork_init(0, &descriptor_of(own)?)?;
-        // Programs tell themselves from other nodes by their ids.
+        // Reuse the outer PID, because programs use PIDs to distinguish themselves from other
+        // nodes.
         let child = fork_as(own).or_else(|_| fork(0))?;
         if child == 0 {
             return Ok(());
@@ -95,14 +97,14 @@ impl Namespaces {
             // SAFETY: no handler is installed.
             unsafe { libc::signal(signal, libc::SIG_DFL) };
             block_signals(!(1 << (signal - 1)));
-            // A core dump would be one of the harness.
+            // Suppress the core dump, which would contain the harness's memory.
             let _ = call!(SYS_prctl, libc::PR_SET_DUMPABLE, 0);
             let _ = call!(SYS_kill, own, signal);
         }
         exit(libc::WEXITSTATUS(status))
     }
 
-    /// Forks such that the program and the init are children of the caller.
+    /// Forks through a helper, using `CLONE_PARENT` to make the program and init our children.
     pub(crate) fn fork(&self) -> io::Result<Forked> {
         let (mut reader, writer) = io::pipe()?;
         let owner = descriptor_of(call!(SYS_getpid)?)?;
@@ -132,7 +134,7 @@ impl Namespaces {
         }
         drop(writer);
         let status = wait(helper);
-        // The end of the pipe also tells that the init has closed its copies of our descriptors.
+        // EOF also guarantees that init has closed its copies of our descriptors.
         let mut told = Vec::new();
         reader.read_to_end(&mut told)?;
         let mut ids = told.as_chunks().0.iter().copied().map(pid_t::from_ne_bytes);
@@ -144,14 +146,15 @@ impl Namespaces {
     }
 }
 
-/// A process that is not dumpable does not own its files in `/proc`.
+/// Runs `act` with the dumpable flag set, then clears the flag. A non-dumpable process does not own
+/// its files in `/proc`.
 pub(crate) fn while_dumpable(act: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     call!(SYS_prctl, libc::PR_SET_DUMPABLE, 1)?;
     let result = act();
     call!(SYS_prctl, libc::PR_SET_DUMPABLE, 0).and(result)
 }
 
-/// Forks a process that reaps orphans until its owner ends.
+/// Forks an init process that reaps orphans until the process behind the pidfd `owner` exits.
 fn fork_init(flags: c_int, owner: &OwnedFd) -> io::Result<pid_t> {
     let init = fork(flags)?;
     if init == 0 {
@@ -165,7 +168,7 @@ fn fork_init(flags: c_int, owner: &OwnedFd) -> io::Result<pid_t> {
     Ok(init)
 }
 
-/// Blocks all signals, and closes the descriptors from this one on.
+/// Blocks all signals and closes all descriptors from `first` upward.
 fn withdraw(first: c_int) {
     block_signals(u64::MAX);
     let _ = call!(SYS_close_range, first, c_int::MAX, 0);
@@ -185,16 +188,16 @@ pub(crate) fn fork(flags: c_int) -> io::Result<pid_t> {
     call!(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0)
 }
 
-/// Forks a child that has this id in its namespace.
+/// Forks a child whose PID in its namespace is `id`.
 fn fork_as(id: pid_t) -> io::Result<pid_t> {
-    // SAFETY: all its fields are numbers.
+    // SAFETY: all fields of `clone_args` are integers, so zero is valid.
     let mut args: libc::clone_args = unsafe { std::mem::zeroed() };
     (args.exit_signal, args.set_tid, args.set_tid_size) = (SIGCHLD as u64, &raw const id as u64, 1);
     call!(SYS_clone3, &raw const args, size_of_val(&args))
 }
 
 fn descriptor_of(process: pid_t) -> io::Result<OwnedFd> {
-    // SAFETY: the descriptor is new.
+    // SAFETY: the descriptor was just created and has no other owner.
     call!(SYS_pidfd_open, process, 0).map(|fd| unsafe { OwnedFd::from_raw_fd(fd) })
 }
 
@@ -204,7 +207,7 @@ fn await_end(process: c_int, timeout_s: i64) {
         events: libc::POLLIN,
         revents: 0,
     };
-    // The kernel counts this down, so that signals do not prolong the wait.
+    // The kernel updates the remaining time, so retrying after `EINTR` does not extend the wait.
     let mut left = libc::timespec {
         tv_sec: timeout_s,
         tv_nsec: 0,
@@ -212,7 +215,7 @@ fn await_end(process: c_int, timeout_s: i64) {
     uninterrupted(|| call!(SYS_ppoll, &raw mut entry, 1, &raw mut left, 0, 0));
 }
 
-/// The status of a child that has ended.
+/// Waits for `child` to exit and returns its wait status, or -1 on error.
 pub(crate) fn wait(child: pid_t) -> c_int {
     let mut status = -1;
     uninterrupted(|| call!(SYS_wait4, child, &raw mut status, 0, 0));
@@ -224,6 +227,6 @@ fn uninterrupted(mut call: impl FnMut() -> io::Result<c_int>) {
 }
 
 pub(crate) fn exit(code: c_int) -> ! {
-    // SAFETY: it only ends the process.
+    // SAFETY: `_exit` only terminates the process.
     unsafe { libc::_exit(code) }
 }

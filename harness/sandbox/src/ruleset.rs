@@ -1,5 +1,5 @@
-//! A view as a Landlock ruleset. With namespaces it adds what read-only mounts allow: writing to
-//! named pipes and sockets.
+//! Enforces a view with a Landlock ruleset. With namespaces, the ruleset closes a gap in read-only
+//! mounts, which still allow writing to FIFOs and sockets.
 
 use std::ffi::CString;
 use std::io;
@@ -14,14 +14,14 @@ use landlock::{
 use crate::view::entries;
 use crate::{Access, Layers, Policy, c_path};
 
-/// The newest version that was tried; of an older one the kernel enforces what it has.
+/// The newest tested Landlock ABI. Older kernels enforce the subset that they support.
 const NEWEST: ABI = ABI::V9;
 const RULE_PATH_BENEATH: i32 = 1;
 
 #[derive(Debug)]
 pub(crate) struct Ruleset {
     descriptor: OwnedFd,
-    /// Directories that exist only in the child, and the bits of their access.
+    /// Directories that exist only in the child. `private_access` holds their access rights.
     private: Vec<CString>,
     private_access: u64,
 }
@@ -100,7 +100,7 @@ impl Ruleset {
     }
 }
 
-/// The largest parts of a tree without a hidden place: Landlock has no rules that deny.
+/// Returns the largest subtrees of `tree` that contain no hidden path. Landlock has no deny rules.
 fn around(tree: &Path, hidden: &[&Path]) -> Vec<PathBuf> {
     if hidden.contains(&tree) {
         Vec::new()

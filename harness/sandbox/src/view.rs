@@ -1,12 +1,12 @@
-//! The file system as a program sees it: places with their access. The nearest place above a file
-//! decides, and what lies below none is hidden.
+//! A program's view of the file system: a set of paths with access levels. A file has the access of
+//! its nearest listed ancestor, and is hidden if there is none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
-/// What programs and their runtimes read.
+/// System directories that programs and their runtimes need to read.
 const SYSTEM: &str = "/bin /etc /gnu/store /lib /lib32 /lib64 /nix/store /opt /sbin /snap /usr \
                       /sys/devices/system /sys/fs/cgroup /sys/kernel/mm /var/lib/gems";
 const DEVICES: [&str; 5] = ["full", "null", "random", "urandom", "zero"];
@@ -21,41 +21,41 @@ const OTHERS_READ: u32 = 0o004;
 /// Maximum number of symbolic links in a path, as in the kernel.
 const MAX_LINKS: u32 = 40;
 
-/// What a program can do with a file, or with all below a directory.
+/// The access that a program has to a file or directory tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Nothing.
+    /// No access.
     Hidden,
     /// Read and execute.
     Read,
-    /// Everything.
+    /// Full access.
     Write,
-    /// Read and write, but not change its mode.
+    /// Read and write, but no permission to change the mode.
     Device,
-    /// An empty directory in memory takes its place. Without namespaces it is hidden.
+    /// Replaced by an empty tmpfs. Without namespaces, the directory is hidden.
     Private,
 }
 
-/// Places with their access, and what leads to them.
+/// Paths with their access levels, plus the directories and symbolic links needed to reach them.
 #[derive(Debug, Clone, Default)]
 pub struct View {
-    /// By canonical path.
+    /// Access levels by canonical path.
     places: BTreeMap<PathBuf, Access>,
-    /// Symbolic links on the way to places, with their targets.
+    /// Symbolic links traversed to reach `places`, with their targets.
     pub(crate) links: BTreeMap<PathBuf, PathBuf>,
-    /// Directories on the way to places.
+    /// Directories traversed to reach `places`.
     pub(crate) passages: BTreeSet<PathBuf>,
-    /// The real paths of places that are mounted under another path.
+    /// Host paths of directories that are mounted at a different path, by mount point.
     sources: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl View {
-    /// The system, read-only and without its secrets.
+    /// Returns a view with read-only system directories and with sensitive files hidden.
     #[must_use]
     pub fn of_system() -> Self {
         let mut view = Self::default();
         view.set(Access::Read, SYSTEM.split(' '));
-        // Images of containers have their projects in `/usr/src`.
+        // Container images often keep project sources in `/usr/src`.
         view.set(Access::Hidden, ["/dev", "/usr/src"]);
         view.set(Access::Device, DEVICES.map(|name| format!("/dev/{name}")));
         view.set(Access::Private, ["/tmp", "/dev/shm"]);
@@ -72,7 +72,7 @@ impl View {
         view
     }
 
-    /// Hides what not all users may read.
+    /// Recursively hides the entries of `dir` that are not world-readable.
     fn hide_unreadable(&mut self, dir: &Path) {
         for entry in entries(dir) {
             match entry.metadata() {
@@ -85,11 +85,11 @@ impl View {
         }
     }
 
-    /// Sets the access of paths, following their links. Those that do not exist are left out.
+    /// Sets the access level of `paths`, following symbolic links. Skips paths that do not exist.
     pub fn set(&mut self, access: Access, paths: impl IntoIterator<Item = impl AsRef<Path>>) {
         for path in paths {
             let path = std::path::absolute(path).ok();
-            // Every sandbox has a `/proc` of its own making.
+            // The sandbox sets up `/proc` separately.
             let path = path.filter(|path| path.exists() && !path.starts_with("/proc"));
             let place = path.and_then(|path| match access {
                 Access::Hidden => path.canonicalize().ok(),
@@ -100,10 +100,10 @@ impl View {
     }
 
     /// Mounts the directory `source` writable at `at`, which need not exist and must be below a
-    /// hidden or private place. Requires namespaces.
+    /// hidden or private path. Requires namespaces.
     ///
     /// # Errors
-    /// If `source` does not exist, or `at` has a cycle of links.
+    /// Fails if `source` does not exist or `at` contains a symbolic link loop.
     pub fn mount(&mut self, source: &Path, at: &Path) -> std::io::Result<()> {
         let at = self
             .resolve(at, MAX_LINKS)
@@ -113,12 +113,13 @@ impl View {
         Ok(())
     }
 
-    /// Returns the path that a place has outside the sandbox.
+    /// Returns the host path that corresponds to `place`.
     pub(crate) fn source<'a>(&'a self, place: &'a Path) -> &'a Path {
         self.sources.get(place).map_or(place, PathBuf::as_path)
     }
 
-    /// The canonical path. Notes what is on the way, so that the given one works inside too.
+    /// Canonicalizes `path`. Records the directories and symbolic links that it traverses, so that
+    /// the original path also resolves inside the sandbox.
     fn resolve(&mut self, path: &Path, links_left: u32) -> Option<PathBuf> {
         let mut at = PathBuf::from("/");
         for part in path.components().skip(1) {
@@ -136,14 +137,14 @@ impl View {
         Some(at)
     }
 
-    /// The access of a canonical path.
+    /// Returns the access level of a canonical path.
     #[must_use]
     pub fn access(&self, path: &Path) -> Access {
         let nearest = path.ancestors().find_map(|above| self.places.get(above));
         nearest.copied().unwrap_or(Access::Hidden)
     }
 
-    /// The places whose access is not that of their surroundings, outer ones first.
+    /// Returns the paths whose access level differs from their parent's, ancestors first.
     pub(crate) fn places(&self) -> impl Iterator<Item = (&Path, Access)> {
         let all = self
             .places
@@ -157,13 +158,13 @@ impl View {
 }
 
 impl Access {
-    /// Whether the machine's own files are there.
+    /// Returns whether this access level exposes the host's files.
     pub(crate) fn is_shared(self) -> bool {
         !matches!(self, Self::Hidden | Self::Private)
     }
 }
 
-/// What is in a directory, without symbolic links.
+/// Returns the entries of `dir`, skipping symbolic links and ignoring errors.
 pub(crate) fn entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> {
     let all = fs::read_dir(dir).into_iter().flatten().flatten();
     all.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))

@@ -1,15 +1,16 @@
-//! What a machine allows.
+//! Tracing features that the host supports.
 
-/// What is to be had here. All of it together makes runs exact.
+/// The features available on this host. `exact` runs depend on the first three.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Abilities {
-    /// Programs have the same addresses every time.
+    /// Whether ASLR can be disabled, so that addresses are the same in every run.
     pub fixed_addresses: bool,
-    /// Programs do not see the processor's time stamp.
+    /// Whether the CPU's timestamp counter can be hidden from tracees.
     pub hides_time_stamp: bool,
-    /// Programs do not see that the processor has random numbers of its own.
+    /// Whether the CPU's hardware random number generator can be hidden from tracees.
     pub hides_random_numbers: bool,
-    /// Descriptors of programs can be looked at from outside, which is quicker than from inside.
+    /// Whether the tracer can inspect a tracee's descriptors through `pidfd_getfd`, which is faster
+    /// than running system calls in the tracee.
     pub looks_from_outside: bool,
 }
 

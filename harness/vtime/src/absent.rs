@@ -1,5 +1,5 @@
-//! A system without virtual time. No [`World`] can be made there, so callers need no conditions:
-//! they do what they do where tracing is forbidden.
+//! Stub for platforms without virtual time. Creating a [`World`] always fails, as it does where
+//! `ptrace` is forbidden, so callers need no conditional compilation.
 #![expect(missing_docs, reason = "nothing here can be called; see `world`")]
 
 use std::convert::Infallible;
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::{Abilities, Command, Error, Event, Ledger, Level, Progress, Settings, Skew, TimeNs};
 
-/// Says that there is no virtual time.
+/// Reports that virtual time is unavailable.
 ///
 /// # Errors
 /// Always [`Error::Unavailable`].
@@ -28,10 +28,10 @@ fn unavailable() -> Error {
     }
 }
 
-/// It has no values. Privately so, or the compiler would call the code of callers unreachable.
+/// An uninhabited type. The field is private so that callers get no unreachable-code warnings.
 pub struct World(Infallible);
 
-/// Methods that cannot be called, because there is nothing to call them on.
+/// Defines methods that can never be called, because `World` is uninhabited.
 macro_rules! unreachable_methods {
     ($(fn $name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {$(
         pub fn $name(&self $(, _: $argument)*) $(-> $result)? {
@@ -91,7 +91,7 @@ pub struct Figures {
     pub threads: u64,
 }
 
-/// Always over.
+/// A time slice that has always expired.
 #[derive(Debug)]
 pub struct Stretch(());
 

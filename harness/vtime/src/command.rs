@@ -1,4 +1,4 @@
-//! What a caller says about a world and its processes, and what it hears of them.
+//! Public types that configure a world, start its processes and report their events.
 
 use std::ffi::CString;
 use std::fmt;
@@ -7,21 +7,21 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 
-/// Nanoseconds since the world began, by its own clock.
+/// Virtual time in nanoseconds since the world started.
 pub type TimeNs = u64;
 
-/// What a world is like.
+/// Configuration of a world.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// Decides everything that programs take for chance.
+    /// Seed for all randomness that programs receive.
     pub seed: u64,
-    /// In which order threads run.
+    /// Thread scheduling policy.
     pub schedule: Schedule,
-    /// How many processors programs see. They run on one, whatever they see.
+    /// Number of CPUs reported to programs. They always run on a single CPU.
     pub visible_cpus: u32,
-    /// Never looks at descriptors from outside, as where that is forbidden.
+    /// Always polls descriptors from inside the tracee, as if `pidfd_getfd` were forbidden.
     pub looks_from_inside: bool,
-    /// How far a process that never waits may run ahead of the world's clock.
+    /// Maximum lead of a process that never blocks over the world's clock, in nanoseconds.
     pub lookahead_ns: TimeNs,
     /// Starts nodes at least a millisecond apart, and gives each node's clocks a seeded offset
     /// below a microsecond. Without it, programs that seed a generator from the clock all get the
@@ -42,16 +42,16 @@ impl Default for Settings {
     }
 }
 
-/// In which order threads run.
+/// Thread scheduling policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Schedule {
-    /// In the order in which they became ready, until they wait.
+    /// Runs threads in the order in which they became ready, each until it blocks.
     Fair,
-    /// By chance, decided by a seed of its own, to find orders that a fair schedule never shows.
+    /// Runs threads in random order, to find interleavings that the fair schedule never produces.
     Explore {
-        /// Decides the order.
+        /// Seed for scheduling decisions.
         seed: u64,
-        /// A thread gives way at one in so many of its system calls.
+        /// Forces a yield at one in this many system calls.
         yield_one_in: u32,
     },
 }
@@ -59,78 +59,78 @@ pub enum Schedule {
 /// A program to be started.
 #[derive(Debug)]
 pub struct Command {
-    /// An executable file, by its full path.
+    /// Absolute path of the executable.
     pub program: CString,
-    /// Its arguments, its own name first.
+    /// Arguments, starting with the program name (`argv[0]`).
     pub args: Vec<CString>,
-    /// The whole environment, each as `NAME=value`.
+    /// The complete environment, as `NAME=value` entries.
     pub env: Vec<CString>,
-    /// Where it runs.
+    /// Working directory.
     pub directory: PathBuf,
-    /// Where its stderr goes. `None`: it comes as [`What::Stderr`].
+    /// Destination for stderr. If `None`, stderr is reported as [`What::Stderr`].
     pub stderr: Option<File>,
-    /// What confines it. It must let [`crate::World::stand_ins`] be read.
+    /// Sandbox for the program. Must allow read access to [`crate::World::stand_ins`].
     pub sandbox: Option<sandbox::Sandbox>,
 }
 
-/// How a node's clocks differ from the world's.
+/// Skew of a node's clocks relative to the world's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Skew {
-    /// Added to its wall clock.
+    /// Offset added to the node's wall clock, in nanoseconds.
     pub offset_ns: i64,
-    /// Its clocks gain so many microseconds in a second; the monotonic ones too. When that ends,
-    /// the wall clock is set right; a monotonic clock keeps what it gained or lost.
+    /// Drift of the wall and monotonic clocks, in microseconds per second. When the skew ends, the
+    /// wall clock is corrected, but monotonic clocks keep the accumulated drift.
     pub drift_ppm: i64,
 }
 
-/// Something that a node did.
+/// An event produced by a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
-    /// When.
+    /// Virtual time of the event, in nanoseconds.
     pub time_ns: TimeNs,
-    /// Which node, as given to `World::start`.
+    /// Node index, as passed to `World::start`.
     pub node: usize,
-    /// What.
+    /// Kind and payload of the event.
     pub what: What,
 }
 
-/// What a node did.
+/// The kind and payload of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum What {
-    /// It wrote these bytes to stdout.
+    /// The node wrote these bytes to stdout.
     Stdout(Bytes),
-    /// It wrote these bytes to stderr.
+    /// The node wrote these bytes to stderr.
     Stderr(Bytes),
-    /// Its first process ended. What is left of its family is killed.
+    /// The node's initial process exited. The rest of its process tree is killed.
     Exited(Exit),
 }
 
-/// How a process ended.
+/// Exit status of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
-    /// By itself, with this code.
+    /// Exited normally with this code.
     Code(i32),
-    /// By this signal.
+    /// Terminated by this signal.
     Signal(i32),
 }
 
-/// Why a world cannot be had, or a program not started.
+/// An error from creating a world or starting a program.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// This machine does not allow it.
+    /// Virtual time is not available on this machine.
     #[error("virtual time is not available: {what}")]
     Unavailable {
-        /// What was refused.
+        /// The operation or feature that is unavailable.
         what: String,
-        /// What to do about it.
+        /// Suggested remedy.
         hint: String,
     },
     /// The program could not be started.
     #[error("cannot start the program: {what}")]
     Start {
-        /// The number of the error of `execve`.
+        /// The `errno` from `execve`.
         errno: i32,
-        /// What failed.
+        /// Description of the failure.
         what: String,
     },
     /// The machine could not provide a process, a pipe or a sandbox. The program is not at fault.
@@ -141,12 +141,12 @@ pub enum Error {
     },
 }
 
-/// How far one call of `World::run` came.
+/// Outcome of one call to `World::run`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Progress {
-    /// Nothing can go on before time passes or something arrives.
+    /// No thread can run until time advances or input arrives.
     Quiescent,
-    /// It took long; call again. Nothing that programs can see depends on this.
+    /// Work remains, so call `World::run` again. Programs cannot observe the early return.
     Unfinished,
 }
 

@@ -1,6 +1,6 @@
-//! Which system calls are trapped, as a seccomp program.
+//! The seccomp BPF filter that selects the system calls to trap.
 //!
-//! Everything else runs at full speed. The list is linear: forty entries cost twenty nanoseconds.
+//! All other calls run at full speed. The filter is a linear scan: 40 entries cost 20 ns.
 
 use libc::sock_filter;
 
@@ -20,37 +20,37 @@ const WHERE_HIGH: u32 = 12;
 const SECOND_ARG: u32 = 24;
 const THIRD_ARG: u32 = 32;
 
-/// Numbers from here on are those of no call, or of the x32 interface.
+/// System call numbers at or above this value are invalid or belong to the x32 ABI.
 const X32: u32 = 0x4000_0000;
 
-/// A write of so much may find less room in a pipe than it needs. Shorter ones are rarely so many
-/// that they fill it; libraries write this much when they have collected enough.
+/// Writes of at least this many bytes are trapped, because they may block on a pipe. Smaller writes
+/// rarely fill a pipe, and buffered I/O libraries flush at this size.
 const LONG_WRITE: u32 = 4096;
 
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
 const TRAP: u32 = libc::SECCOMP_RET_TRACE;
 const NOT_THERE: u32 = libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32;
-/// The result is 0, and nothing is done.
+/// Skips the system call and returns 0.
 const DONE: u32 = libc::SECCOMP_RET_ERRNO;
 const DIE: u32 = libc::SECCOMP_RET_KILL_PROCESS;
 
-/// Calls that look as if this kernel did not have them; programs have another way for each.
+/// System calls that fail with `ENOSYS`. Programs have a fallback for each of them.
 const ABSENT: &[i64] = &[
-    // Its arguments stand in memory that can change; clone has them in registers.
+    // Takes its arguments in memory, where they can change. `clone` takes them in registers.
     libc::SYS_clone3,
-    // Work is done by kernel threads that nobody schedules.
+    // io_uring runs work on kernel threads that the tracer cannot schedule.
     libc::SYS_io_uring_setup,
     libc::SYS_io_uring_enter,
     libc::SYS_io_uring_register,
-    // Shows the processor's number in memory.
+    // Exposes the real CPU number in user memory.
     libc::SYS_rseq,
     libc::SYS_futex_waitv,
     libc::SYS_perf_event_open,
     libc::SYS_userfaultfd,
 ];
 
-/// Calls that bring data from the kernel to the disk. A killed program leaves the kernel its data,
-/// so nobody sees whether that was done; and how long a disk takes differs from run to run.
+/// System calls that flush data to disk, which are skipped. The page cache survives a killed
+/// process, so programs cannot see the difference, and disk latency is nondeterministic.
 const UNNEEDED: &[i64] = &[
     libc::SYS_fsync,
     libc::SYS_fdatasync,
@@ -60,7 +60,7 @@ const UNNEEDED: &[i64] = &[
     libc::SYS_syncfs,
 ];
 
-/// Calls that are looked at before they are made, the most frequent ones first.
+/// System calls that stop the tracee on entry, most frequent first.
 const TRAPPED: &[i64] = &[
     libc::SYS_futex,
     libc::SYS_read,
@@ -168,12 +168,12 @@ const TRAPPED: &[i64] = &[
     libc::SYS_semtimedop,
 ];
 
-/// Whether a call is trapped, whatever its arguments.
+/// Returns whether a system call is trapped regardless of its arguments.
 pub(crate) fn traps(call: i64) -> bool {
     TRAPPED.contains(&call)
 }
 
-/// The program for all nodes.
+/// Builds the BPF program that all nodes use.
 pub(crate) fn program() -> Vec<sock_filter> {
     let mut code = vec![
         step(LOAD, ARCHITECTURE),
@@ -185,13 +185,13 @@ pub(crate) fn program() -> Vec<sock_filter> {
     ];
     code.extend(free_calls());
     for (calls, answer) in [(TRAPPED, TRAP), (ABSENT, NOT_THERE), (UNNEEDED, DONE)] {
-        // Legacy calls that this processor lacks are negative.
+        // Legacy system calls that this architecture lacks have negative numbers.
         for &call in calls.iter().filter(|call| **call >= 0) {
             code.push(jump(JUMP_EQUAL, call as u32, 0, 1));
             code.push(step(RETURN, answer));
         }
     }
-    // Waiting for a lock of a file.
+    // Trap the `fcntl` commands that block on a file lock.
     code.extend([
         jump(JUMP_EQUAL, libc::SYS_fcntl as u32, 0, 4),
         step(LOAD, SECOND_ARG),
@@ -210,8 +210,8 @@ pub(crate) fn program() -> Vec<sock_filter> {
     code
 }
 
-/// Lets the calls of the clock page pass. A program can jump there with any call, so the place
-/// alone is not enough.
+/// Allows the clock page's own system calls. A program can jump there with any system call number,
+/// so the filter checks the number as well as the instruction pointer.
 fn free_calls() -> Vec<sock_filter> {
     let length = 2 * FREE_CALLS.len() as u8;
     let mut code = vec![
@@ -240,7 +240,7 @@ fn jump(code: u16, k: u32, jt: u8, jf: u8) -> sock_filter {
 mod tests {
     use super::*;
 
-    /// What the kernel would do with the program.
+    /// Interprets the filter as the kernel would, and returns the seccomp action.
     fn decide(architecture: u32, call: i64, args: [u64; 6]) -> u32 {
         decide_at(0x7fff_f7d0_0000, architecture, call, args)
     }

@@ -1,20 +1,20 @@
-//! Runs unmodified processes under a virtual clock, repeatably.
+//! Runs unmodified processes deterministically in virtual time.
 //!
-//! A [`World`] starts processes, traces them, lets one of their threads run at a time, and answers
-//! every system call that has to do with time, chance, waiting or identity itself. Time stands
-//! still while anything can run, and jumps to the next deadline when nothing can: a minute of
-//! waiting takes no longer than the work in it, and the same seed gives the same bytes.
+//! A [`World`] starts and traces processes, runs one thread at a time, and handles every system
+//! call that involves time, randomness, blocking or process identity. Time stands still while any
+//! thread is runnable, and jumps to the next deadline when all are blocked. Idle time therefore
+//! costs nothing, and the same seed produces the same output.
 //!
-//! - `model`: what is decided, as pure state machines: schedule, futexes, timers, clocks, ids,
-//!   signals, entropy.
-//! - `calls`: one file for each family of system calls.
-//! - `world`: the loop that runs threads until none can go on, and processes' births and deaths.
-//! - `image`: what is changed in a program's memory when it begins.
-//! - `raw`: ptrace, seccomp, fork and memory of other processes.
-//! - `arch`: all that differs between processors, in a folder for each.
+//! - `model`: pure state machines for scheduling, futexes, timers, clocks, IDs, signals and
+//!   entropy.
+//! - `calls`: system call handlers, one file per family.
+//! - `world`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
+//! - `image`: patches applied to a program's memory after exec.
+//! - `raw`: wrappers for ptrace, seccomp, fork and tracee memory access.
+//! - `arch`: architecture-specific code, one directory per architecture.
 //!
-//! It exists on Linux, for the processors that `build.rs` finds; elsewhere `absent` says so. How it
-//! works and why: `docs/concepts/virtual-time.md`.
+//! Virtual time requires Linux and an architecture that `build.rs` recognizes. On other targets,
+//! `absent` reports that it is unavailable. See `docs/concepts/virtual-time.md` for the design.
 
 mod abilities;
 mod command;
@@ -51,5 +51,5 @@ pub use abilities::Abilities;
 pub use command::{Command, Error, Event, Exit, Progress, Schedule, Settings, Skew, TimeNs, What};
 pub use model::level::{Ledger, Level, Remark};
 
-/// Whether this build has virtual time; [`probe()`] says whether the machine allows it.
+/// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.
 pub const EXISTS: bool = cfg!(virtual_time);

@@ -1,4 +1,4 @@
-//! Numbers, times and texts in a traced process's memory.
+//! Reads and writes integers, time values and strings in a tracee's memory.
 
 use crate::raw::trace::{Tid, read_memory, write_memory};
 
@@ -27,12 +27,12 @@ impl Memory {
         self.bytes(address).map(u64::from_le_bytes)
     }
 
-    /// A `timespec` that says how long or when; `None` when it is none.
+    /// Reads a `timespec` as nanoseconds. Returns `None` if it is unreadable or invalid.
     pub(crate) fn timespec_ns(self, address: u64) -> Option<u64> {
         self.pair(address, 1)
     }
 
-    /// A `timeval`.
+    /// Reads a `timeval` as nanoseconds. Returns `None` if it is unreadable or invalid.
     pub(crate) fn timeval_ns(self, address: u64) -> Option<u64> {
         self.pair(address, 1_000)
     }
@@ -54,12 +54,12 @@ impl Memory {
         )
     }
 
-    /// A text that ends with a zero byte, without it; at most 4096 bytes.
+    /// Reads a NUL-terminated string without its terminator. Gives up after about 4096 bytes.
     pub(crate) fn text(self, address: u64) -> Option<Vec<u8>> {
         let mut text = Vec::new();
         while text.len() < 4096 {
             let at = address + text.len() as u64;
-            // Not across the end of a page: what follows may not exist.
+            // Stop at the page boundary: the next page may be unmapped.
             let room = (4096 - at % 4096).min(256) as usize;
             let part = self.block(at, room)?;
             if let Some(end) = part.iter().position(|b| *b == 0) {

@@ -1,4 +1,4 @@
-//! What this machine allows, tried with a program that does nothing.
+//! Probes the host's tracing capabilities by starting a trivial program.
 
 use std::ffi::CString;
 use std::sync::OnceLock;
@@ -8,7 +8,7 @@ use crate::command::{Command, Error, Settings};
 use crate::raw::descriptors;
 use crate::world::World;
 
-/// Tries what this machine allows; once in a process.
+/// Probes the host's tracing capabilities. The result is cached for the life of the process.
 ///
 /// # Errors
 /// [`Error::Unavailable`] when programs cannot be traced at all.
@@ -40,10 +40,10 @@ pub(crate) fn try_program(path: &str) -> Result<Abilities, Error> {
 }
 
 impl World {
-    /// A world for so many nodes, none of them started.
+    /// Creates a world for `nodes` nodes, without starting any of them.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] when this machine does not allow it.
+    /// [`Error::Unavailable`] if the host does not support virtual time.
     pub fn new(settings: Settings, nodes: usize) -> Result<Self, Error> {
         let abilities = probe()?;
         let inside = settings.looks_from_inside;

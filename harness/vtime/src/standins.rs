@@ -1,11 +1,11 @@
-//! Files that programs open instead of others.
+//! Stub files that tracees open in place of the real ones.
 
 use std::fs;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A directory of stand-ins, made with the first of them and gone with the world.
+/// A temporary directory of stub files, created on first use and removed on drop.
 #[derive(Debug, Default)]
 pub(crate) struct StandIns {
     directory: Option<PathBuf>,
@@ -18,7 +18,7 @@ impl StandIns {
         self.directory.clone()
     }
 
-    /// The path of a new file with this content; `None` when none can be made.
+    /// Creates a stub file with this content and returns its path, or `None` on failure.
     pub(crate) fn file(&mut self, content: &[u8]) -> Option<Vec<u8>> {
         let path = self.directory()?.join(self.made.to_string());
         self.made += 1;
@@ -30,7 +30,7 @@ impl StandIns {
 impl Drop for StandIns {
     fn drop(&mut self) {
         if let Some(directory) = &self.directory {
-            // What cannot be removed now is removed with all temporary files.
+            // Best effort: anything left behind is cleaned up with the other temporary files.
             let _left = fs::remove_dir_all(directory);
         }
     }

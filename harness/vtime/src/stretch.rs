@@ -1,15 +1,15 @@
-//! A while in which a thread does nothing but run a world.
+//! A time slice during which a thread does nothing but run a world.
 
 use crate::arch::faults::Faults;
 use crate::raw::watch::coarse_time_ms;
 
 const LENGTH_MS: u64 = 50;
 
-/// Fifty milliseconds of the machine in which the stops of a [`World`](crate::World) on this thread
-/// are cheap: in a virtual machine a fifth of what they cost otherwise.
+/// A 50 ms slice of real time during which tracee stops of a [`World`](crate::World) on this thread
+/// are cheaper. In a virtual machine, they cost a fifth as much as usual.
 ///
-/// Until it is dropped the thread must start no process except by
-/// [`World::start`](crate::World::start), and each of its reads of a precise clock costs as much as
+/// Until the slice is dropped, the thread must spawn processes only through
+/// [`World::start`](crate::World::start), and each read of a high-resolution clock costs as much as
 /// several stops.
 #[derive(Debug)]
 pub struct Stretch {
@@ -18,7 +18,7 @@ pub struct Stretch {
 }
 
 impl Stretch {
-    /// Begins one.
+    /// Starts a time slice.
     #[must_use]
     pub fn begin() -> Self {
         Self {
@@ -27,7 +27,8 @@ impl Stretch {
         }
     }
 
-    /// Whether it is time to drop it, and to look at signals and limits.
+    /// Returns whether the slice has expired. The caller should then drop it and check for signals
+    /// and exceeded limits.
     #[must_use]
     pub fn is_over(&self) -> bool {
         coarse_time_ms() >= self.until_ms

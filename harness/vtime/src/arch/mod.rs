@@ -1,23 +1,23 @@
-//! All that differs between processors. Each has a folder with the same names in it:
+//! Architecture-specific code. Each architecture's directory provides the same items:
 //!
-//! | name | what |
+//! | name | description |
 //! |---|---|
-//! | [`Registers`] | those of a stopped thread, by their meaning in a system call |
-//! | [`legacy`] | numbers of calls that newer processors lack; negative where they do |
-//! | [`AUDIT_ARCH`] | the processor's name in a seccomp filter |
-//! | [`CHILD_TID_ARG`] | the argument of `clone` that says where the child finds its id |
-//! | [`SYSCALL`] | the instruction that makes a call, at multiples of [`CODE_ALIGNMENT`] |
-//! | [`IS_CODE_COHERENT`] | whether code that was written as data can be executed at once |
-//! | [`page`] | place and code of the clock page, and how the vDSO is led there |
-//! | [`sites`] | which calls are answered in place, and how their code is changed |
-//! | [`hide`], [`HIDDEN_HWCAPS`] | what keeps a new program from the processor's time and chance |
-//! | [`Instructions`] | answers to the instructions that fault because of that |
-//! | [`faults`] | what the tracer does to itself so that stops are cheap |
+//! | [`Registers`] | registers of a stopped thread, by their role in the system call ABI |
+//! | [`legacy`] | numbers of legacy system calls, negative if the architecture lacks them |
+//! | [`AUDIT_ARCH`] | the architecture's identifier in seccomp filters |
+//! | [`CHILD_TID_ARG`] | index of the `child_tid` argument of `clone` |
+//! | [`SYSCALL`] | the system call instruction, aligned to [`CODE_ALIGNMENT`] |
+//! | [`IS_CODE_COHERENT`] | whether newly written code can run without a cache flush |
+//! | [`page`] | address and code of the clock page, and the vDSO redirection |
+//! | [`sites`] | system calls handled in the tracee, and patches for their call sites |
+//! | [`hide`], [`HIDDEN_HWCAPS`] | hide the CPU's counter and random number generator after exec |
+//! | [`Instructions`] | emulation of the trapped instructions |
+//! | [`faults`] | trap settings of the tracer itself, which make stops cheaper |
 //! | [`cpuinfo`] | an entry of `/proc/cpuinfo` |
-//! | `processor.h` | what the programs of the conformance tests need |
+//! | `processor.h` | definitions for the conformance test programs |
 //!
-//! Every processor is little-endian and has 64 bits. The `.bin` files are assembled from the `.S`
-//! files; a test compares them, and writes them anew with `UPDATE_PAGE=1`.
+//! All supported architectures are 64-bit and little-endian. The `.bin` files are assembled from
+//! the `.S` files. A test checks that they match, or regenerates them if `UPDATE_PAGE=1` is set.
 
 #[cfg(target_arch = "aarch64")]
 mod aarch64;

@@ -1,4 +1,4 @@
-//! The committed code is what its source says.
+//! Checks that the committed machine code matches its assembly source.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 use super::{page, sites};
 use crate::image;
 
-/// Runs a tool that must not fail; `None` when the machine lacks it.
+/// Runs a tool and asserts that it succeeds. Returns `None` if it is missing, except in CI.
 pub(super) fn run(command: &mut Command) -> Option<Output> {
     match command.output() {
         Ok(output) => {
@@ -22,7 +22,7 @@ pub(super) fn run(command: &mut Command) -> Option<Output> {
     }
 }
 
-/// What a source is assembled to; `None` when the machine lacks the tools.
+/// Assembles `source` and returns its `.text` section, or `None` if the tools are missing.
 fn assembled(source: &Path) -> Option<Vec<u8>> {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("code");

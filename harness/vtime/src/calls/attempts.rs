@@ -1,7 +1,7 @@
-//! Calls that wait for others outside any descriptor: file locks, message queues, semaphores.
+//! Blocking system calls that cannot be polled: file locks, message queues and semaphores.
 //!
-//! Each has a form that does not wait. The thread makes that instead, and again whenever something
-//! has happened, until it succeeds.
+//! Each has a non-blocking variant. The tracee executes that variant instead, and retries it
+//! whenever something has happened, until it no longer would block.
 
 use super::ready::End;
 use super::{Answer, Call, fifos};
@@ -11,16 +11,16 @@ use crate::image::page;
 use crate::world::World;
 use crate::world::table::{ThreadId, Wait};
 
-/// `struct sembuf`: number, operation, flags; 2 bytes each.
+/// The size of `struct sembuf`: `sem_num`, `sem_op` and `sem_flg`, 2 bytes each.
 const SEMBUF_BYTES: usize = 6;
-/// So many of them fit where arguments are kept.
+/// The maximum number of `sembuf` entries that are copied to the scratch area.
 const MOST_OPERATIONS: usize = 300;
 
-/// A call in the form that does not wait.
+/// The non-blocking variant of a system call.
 struct Attempt {
     args: [u64; 6],
     number: i64,
-    /// What it says when it would have to wait.
+    /// The errno that means that the call would block.
     vain: i32,
 }
 
@@ -37,7 +37,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// Tries once more for a thread that waits.
+/// Retries the system call of a blocked thread.
 pub(crate) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
     let call = Call::of(world, id, true);
     if matches!(call.number, legacy::SYS_open | libc::SYS_openat) {
@@ -50,7 +50,7 @@ pub(crate) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
     }
 }
 
-/// What the call says when its time is over.
+/// Returns the errno with which the system call fails on timeout.
 pub(crate) fn too_late(call: i64) -> i32 {
     if call == libc::SYS_semtimedop {
         libc::EAGAIN
@@ -59,7 +59,7 @@ pub(crate) fn too_late(call: i64) -> i32 {
     }
 }
 
-/// Whether a signal handler ends the call, even if it asks for calls to be made again.
+/// Returns whether a signal handler interrupts the system call even with `SA_RESTART`.
 pub(crate) fn is_never_restarted(call: i64) -> bool {
     matches!(
         call,
@@ -68,7 +68,7 @@ pub(crate) fn is_never_restarted(call: i64) -> bool {
 }
 
 impl Attempt {
-    /// `None` when the call does not wait, or has no such form.
+    /// Returns `None` if the call is already non-blocking or cannot be made non-blocking.
     fn of(world: &World, call: &Call) -> Option<Self> {
         let has_page = world.process_of(call.thread).page.is_some();
         let (mut args, mut number) = (call.args, call.number);
@@ -95,7 +95,7 @@ impl Attempt {
                 libc::EAGAIN
             }
             libc::SYS_mq_timedsend | libc::SYS_mq_timedreceive if has_page => {
-                // A moment that is long over.
+                // An absolute timeout of zero has already expired.
                 call.memory.write(page::SCRATCH, &[0; 16]).then_some(())?;
                 args[4] = page::SCRATCH;
                 libc::ETIMEDOUT
@@ -110,16 +110,17 @@ impl Attempt {
         Some(Self { args, number, vain })
     }
 
-    /// Its result; `None` when it would have to wait.
+    /// Injects the system call and returns its result, or `None` if it would block.
     fn make(&self, world: &mut World, call: &Call) -> Option<i64> {
         let result = world.inject(call.thread, self.number, self.args);
-        // Whose thread is gone has no use for a result.
+        // If the thread has exited, the result does not matter.
         let result = result.unwrap_or(0);
         (result != -i64::from(self.vain)).then_some(result)
     }
 }
 
-/// The operations on semaphores, none of which waits. `None` when one did not anyway.
+/// Copies the semaphore operations to the scratch area with `IPC_NOWAIT` set. Returns `None` if one
+/// of them already has that flag, or if they cannot be copied.
 fn write_operations(call: &Call) -> Option<()> {
     let count = usize::try_from(call.args[2]).ok()?;
     let mut operations = (count <= MOST_OPERATIONS)
@@ -136,7 +137,7 @@ fn write_operations(call: &Call) -> Option<()> {
     call.memory.write(page::SCRATCH, &operations).then_some(())
 }
 
-/// Until when the call waits at most, or the number of an error.
+/// Returns the deadline of the call, if any, or an errno if the timeout is invalid or has expired.
 fn deadline(world: &World, call: &Call) -> Result<Option<TimeNs>, i32> {
     let at = match call.number {
         libc::SYS_semtimedop => call.args[3],

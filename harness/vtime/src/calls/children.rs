@@ -1,10 +1,10 @@
-//! Waiting for the end of children.
+//! Waiting for child processes to exit: `wait4` and `waitid`.
 
 use super::{Answer, Call, clocks, error};
 use crate::world::World;
 use crate::world::table::{Amend, ProcessId, ThreadId, Wait};
 
-/// Where a `siginfo` holds the process.
+/// The offset of `si_pid` in `siginfo_t`.
 const SI_PID: u64 = 16;
 
 pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
@@ -34,13 +34,13 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// Which children a call asks for.
+/// The children that a wait call selects.
 #[derive(Debug, Clone, Copy)]
 enum Wanted {
     Any,
-    /// By virtual id.
+    /// The child with this virtual PID.
     One(i32),
-    /// By process group.
+    /// Any child in this process group.
     Group(i32),
 }
 
@@ -70,14 +70,14 @@ impl Wanted {
     }
 }
 
-/// The real id of the process that a descriptor stands for.
+/// Returns the real PID of the process that a pidfd refers to.
 pub(super) fn process_of_descriptor(call: &Call, fd: i32) -> Option<i32> {
     let info = std::fs::read_to_string(format!("/proc/{}/fdinfo/{fd}", call.memory.0)).ok()?;
     let id = info.lines().find_map(|line| line.strip_prefix("Pid:"))?;
     id.trim().parse().ok().filter(|id| *id > 0)
 }
 
-/// Whether the thread's wait for a child can end.
+/// Returns whether the thread's wait for a child can complete.
 pub(crate) fn is_ready(world: &World, id: ThreadId) -> bool {
     let call = Call::of(world, id, true);
     let own = world.thread(id).process;
@@ -102,7 +102,7 @@ fn children(world: &World, own: ProcessId, wanted: Wanted) -> impl Iterator<Item
         .map(|(id, _)| *id)
 }
 
-/// Lets the kernel tell about this child, by its real id.
+/// Passes the call to the kernel with the child's real PID, to collect its exit status.
 fn collect(world: &mut World, call: &Call, child: ProcessId) -> Answer {
     let real = world.processes[&child].tid;
     let shown = world.ids.to_virtual(real).unwrap_or(real);
@@ -119,7 +119,7 @@ fn collect(world: &mut World, call: &Call, child: ProcessId) -> Answer {
     } else {
         amend.result = Some(i64::from(shown));
     }
-    // What the child took of the real processor differs from run to run.
+    // Real resource usage is nondeterministic, so report virtual CPU time instead.
     let usage = if at == 0 { 3 } else { 4 };
     amend.args[usage] = Some(call.args[usage]);
     registers.set_arg(usage, 0);

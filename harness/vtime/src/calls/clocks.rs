@@ -1,4 +1,4 @@
-//! Reading clocks.
+//! System calls that read clocks.
 
 use super::{Answer, Call, error};
 use crate::arch::legacy;
@@ -7,7 +7,7 @@ use crate::world::World;
 
 const TICK_NS: u64 = 10_000_000;
 
-/// `getrusage` tells no more than the time and a fixed size.
+/// The size of `struct rusage`. Only the CPU time and a fixed resident set size are reported.
 const RUSAGE_BYTES: usize = 144;
 const RESIDENT_KIB: u64 = 20_000;
 
@@ -60,7 +60,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// Writes an `rusage`: so much processor time, and no more.
+/// Writes a `struct rusage` with `cpu_ns` as the user time and a fixed resident set size.
 pub(super) fn write_usage(call: &Call, at: u64, cpu_ns: u64) -> bool {
     let mut usage = [0; RUSAGE_BYTES];
     usage[..8].copy_from_slice(&(cpu_ns / 1_000_000_000).to_le_bytes());

@@ -1,8 +1,8 @@
-//! Opening named pipes: who reads waits for who writes, and the other way round.
+//! Emulates opening a FIFO, which blocks until the other end is opened.
 //!
-//! The kernel would let both wait, and each would be taken off before the other comes. Here the
-//! reader opens its end at once, in the form that does not wait, and is kept until somebody writes;
-//! the writer tries until there is a reader.
+//! If both opens blocked in the kernel, the tracer would interrupt each before the other began.
+//! Instead, the reader opens its end with `O_NONBLOCK` and is suspended until there is a writer.
+//! The writer retries until there is a reader.
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -17,13 +17,13 @@ use crate::image::page;
 use crate::world::World;
 use crate::world::table::{ThreadId, Wait};
 
-/// Nothing below these is a named pipe that would make anybody wait.
+/// Directories that are assumed to contain no FIFOs that could block.
 const ELSEWHERE: &[&str] = &["/proc", "/sys", "/dev", "/usr", "/lib", "/lib64", "/etc"];
 
-/// What begins a path in a program's own directory, whichever that is.
+/// The prefix that refers to the tracee's working directory.
 const OWN: &str = "/proc/self/cwd";
 
-/// Whether this call opens a named pipe, and waits.
+/// Returns whether the call is a blocking open of a FIFO.
 pub(super) fn is_meant(call: &Call, path: &[u8]) -> bool {
     let path = Path::new(OsStr::from_bytes(path));
     let (is_own, path) = match path.strip_prefix(OWN) {
@@ -58,7 +58,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// Tries once more for a thread that waits.
+/// Retries the open for a blocked thread.
 pub(super) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
     let call = Call::of(world, id, true);
     match attempt(world, &call) {
@@ -67,7 +67,7 @@ pub(super) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
     }
 }
 
-/// The result of the call; `None` while nobody has opened the other end.
+/// Tries to open the FIFO. Returns the result of the call, or `None` until the other end is open.
 fn attempt(world: &mut World, call: &Call) -> Option<i64> {
     let fd = match world.thread_mut(call.thread).opened.take() {
         Some(fd) => fd,
@@ -75,7 +75,7 @@ fn attempt(world: &mut World, call: &Call) -> Option<i64> {
             let index = flags_at(call);
             let mut args = call.args;
             args[index] |= O_NONBLOCK as u64;
-            // Whose thread is gone has no use for a result.
+            // If the thread has exited, the result does not matter.
             let result = world.inject(call.thread, call.number, args).unwrap_or(0);
             if result == -i64::from(libc::ENXIO) {
                 return None;
@@ -93,17 +93,17 @@ fn attempt(world: &mut World, call: &Call) -> Option<i64> {
     let plain = flags(call) as u64;
     let fd = fd as u64;
     let args = [fd, libc::F_SETFL as u64, plain, 0, 0, 0];
-    // What fails here has been closed by another thread.
+    // Clear `O_NONBLOCK`. A failure means that another thread has closed the descriptor.
     let _set = world.inject(call.thread, libc::SYS_fcntl, args);
     Some(fd.cast_signed())
 }
 
-/// Whether somebody has the other end of this pipe, or had it.
+/// Returns whether the FIFO has, or has had, a writer.
 fn is_written(world: &mut World, call: &Call, fd: i32) -> bool {
     if inside::events(world, call, fd, POLLIN) & (POLLIN | POLLHUP) != 0 {
         return true;
     }
-    // Without a writer, reading ends at once; with one, it would wait.
+    // `read` returns EOF if there is no writer, and fails with `EAGAIN` if there is one.
     let args = [fd as u64, page::SCRATCH, 1, 0, 0, 0];
     let read = world.inject(call.thread, libc::SYS_read, args);
     read == Some(-i64::from(libc::EAGAIN))

@@ -1,5 +1,5 @@
-//! Opening files and reading links: what would show the machine's state is replaced by what shows
-//! none.
+//! Handles `open` and `readlink`. Paths that would expose host state are redirected to
+//! deterministic stubs.
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -31,7 +31,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
             return fifos::answer(world, call);
         }
     }
-    // Nearly all paths are elsewhere.
+    // Fast path: only paths under `/proc` and `/sys` are redirected.
     if !path.starts_with(b"/proc") && !path.starts_with(b"/sys") {
         return Answer::Pass;
     }
@@ -77,7 +77,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     Answer::PassAndAmend(amend)
 }
 
-/// Where the links lead that show ids.
+/// Returns the virtualized target of a symlink that contains a process or thread ID.
 fn of_link(path: &[u8], shown: &Shown) -> Option<String> {
     match path {
         b"/proc/self" => Some(shown.process.to_string()),
@@ -86,7 +86,7 @@ fn of_link(path: &[u8], shown: &Shown) -> Option<String> {
     }
 }
 
-/// Opening these may show a program what another run does not.
+/// Records opens that may make the run nondeterministic.
 fn note_what_differs(world: &mut World, call: &Call, path: &[u8], flags: i32) {
     if flags & (libc::O_WRONLY | libc::O_RDWR) != 0 {
         note_what_stays(world, call, path);
@@ -98,13 +98,14 @@ fn note_what_differs(world: &mut World, call: &Call, path: &[u8], flags: i32) {
     }
 }
 
-/// Whether entries of this directory are ids of processes or threads.
+/// Returns whether the directory's entries are process or thread IDs.
 fn lists_ids(path: &[u8]) -> bool {
     let path = path.strip_suffix(b"/").unwrap_or(path);
     path == b"/proc" || path.starts_with(b"/proc/") && path.ends_with(b"/task")
 }
 
-/// What is written outside a node's own directory may still be there in the next run.
+/// Records a file opened for writing outside the node's directory. It may persist into the next
+/// run.
 fn note_what_stays(world: &mut World, call: &Call, path: &[u8]) {
     let tid = call.memory.0;
     let base = match call.int(0) {
@@ -128,7 +129,7 @@ fn note_what_stays(world: &mut World, call: &Call, path: &[u8]) {
     }
 }
 
-/// With so many files it is looked which of them are still there.
+/// The number of recorded paths above which those that no longer exist are pruned.
 const MOST_LEFT: usize = 1024;
 
 fn shown(world: &World, call: &Call) -> Shown {
@@ -143,7 +144,7 @@ fn shown(world: &World, call: &Call) -> Shown {
     }
 }
 
-/// A random UUID, as the kernel writes it.
+/// Generates a version 4 UUID in the kernel's format.
 fn uuid(entropy: &mut Entropy) -> String {
     let mut bytes = [0; 16];
     entropy.fill(&mut bytes);

@@ -1,4 +1,4 @@
-//! Futexes: waits and wake-ups between threads, by man 2 futex.
+//! Emulates futex waits and wake-ups, as specified by futex(2).
 
 use super::{Answer, Call, error};
 use crate::model::futex::{Key, WakeOp};
@@ -32,7 +32,8 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
                 .woken
                 .into_iter()
                 .for_each(|id| world.end_wait(id, 0));
-            // The manual says that FUTEX_REQUEUE counts only the woken; the kernel counts both.
+            // The man page says that `FUTEX_REQUEUE` counts only woken waiters, but the kernel also
+            // counts requeued ones.
             Answer::Return(woken + i64::from(requeued.moved))
         }
         libc::FUTEX_WAKE_OP => wake_op(world, call),
@@ -51,7 +52,7 @@ fn wait(world: &mut World, call: &Call, bits: u32) -> Answer {
     match call.memory.u32(address) {
         None => return error(libc::EFAULT),
         Some(found) if found != expected as u32 => {
-            // A loop around this must see time pass.
+            // Advance the clock, so that a retry loop cannot stall virtual time.
             world.spend(call.thread, crate::model::clock::READ_NS);
             return error(libc::EAGAIN);
         }
@@ -88,7 +89,7 @@ fn wake(world: &mut World, call: &Call, bits: u32) -> Answer {
     Answer::Return(wake_key(world, key, call.args[2] as u32, bits))
 }
 
-/// Wakes at least one, as the kernel does, even where the number is 0 or negative.
+/// Wakes up to `count` waiters. As in the kernel, a zero or negative count is treated as 1.
 fn wake_key(world: &mut World, key: Key, count: u32, bits: u32) -> i64 {
     let count = count.cast_signed().max(1).cast_unsigned();
     let woken = world.futexes.wake(key, count, bits);
@@ -122,7 +123,8 @@ fn wake_op(world: &mut World, call: &Call) -> Answer {
     Answer::Return(woken)
 }
 
-/// What a futex is known by: its address, unless processes share its memory.
+/// Returns the key that identifies a futex: its address, or its file offset if the memory is shared
+/// between processes.
 fn key(world: &World, call: &Call, address: u64) -> Key {
     let process = world.thread(call.thread).process;
     let is_private = call.int(1) & libc::FUTEX_PRIVATE_FLAG != 0;
@@ -143,7 +145,7 @@ fn has_relatives(world: &World, call: &Call) -> bool {
         > 1
 }
 
-/// The place in a file that is mapped there and shared.
+/// Returns the device, inode and offset that back `address`, if it is in a shared mapping.
 fn shared_key(call: &Call, address: u64) -> Option<Key> {
     let maps = std::fs::read_to_string(format!("/proc/{}/maps", call.memory.0)).ok()?;
     maps.lines().find_map(|line| {

@@ -1,4 +1,4 @@
-//! Process groups and sessions, by setpgid(2) and setsid(2). The kernel never sees these calls.
+//! Emulates process groups and sessions (setpgid(2), setsid(2)). The kernel never sees these calls.
 
 use super::{Answer, Call, error};
 use crate::arch::legacy;
@@ -53,7 +53,7 @@ fn setpgid(world: &mut World, own: ProcessId, target: ProcessId, group: i32) -> 
 }
 
 impl World {
-    /// Returns the id by which programs know a process.
+    /// Returns the PID of a process as tracees see it.
     pub(crate) fn virtual_pid(&self, id: ProcessId) -> i32 {
         let real = self.processes[&id].tid;
         self.ids.to_virtual(real).unwrap_or(real)

@@ -1,11 +1,11 @@
-//! Process and thread ids: programs see small fixed numbers.
+//! Virtual process and thread IDs. Tracees see small, deterministic numbers.
 
 use super::{Answer, Call, error};
 use crate::raw::trace::set_registers;
 use crate::world::World;
 use crate::world::table::{Amend, Process};
 
-/// The parent of a node's first process.
+/// The parent PID reported for a process that has no traced parent.
 const NOBODY: i32 = 1;
 
 pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
@@ -28,13 +28,13 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// The parent's id, as programs see it.
+/// Returns the virtual PID of the process's parent.
 pub(super) fn parent(world: &World, process: &Process) -> i32 {
     let parent = process.parent.and_then(|id| world.processes.get(&id));
     parent.map_or(NOBODY, |p| world.ids.to_virtual(p.tid).unwrap_or(p.tid))
 }
 
-/// Lets the kernel make the call with the real id in this argument.
+/// Translates the virtual ID in argument `index` to the real ID and passes the call to the kernel.
 fn translate(world: &World, call: &Call, index: usize) -> Answer {
     let given = call.int(index);
     if given <= 0 {

@@ -1,4 +1,4 @@
-//! What a call would find at descriptors, asked by the thread itself: see `world/inject.rs`.
+//! Probes file descriptors by injecting system calls into the tracee. See `world/inject.rs`.
 
 use libc::{POLLIN, c_short};
 
@@ -12,11 +12,11 @@ use crate::world::table::ThreadId;
 const POLLFD: u64 = page::SCRATCH;
 const ZERO_TIME: u64 = page::SCRATCH + 64;
 
-/// More are not looked at by one call.
+/// The maximum number of descriptors that one call polls.
 pub(super) const MOST_DESCRIPTORS: usize = 65_536;
 
-/// Makes a call that waits for many descriptors, without waiting. How many are ready, or the number
-/// of an error.
+/// Injects the tracee's `poll`, `select` or `epoll_wait` call with a zero timeout. Returns the
+/// number of ready descriptors, or an errno.
 pub(super) fn look(world: &mut World, call: &Call) -> Result<i64, i32> {
     let mut args = call.args;
     call.memory.write(ZERO_TIME, &[0; 16]);
@@ -27,7 +27,7 @@ pub(super) fn look(world: &mut World, call: &Call) -> Result<i64, i32> {
         libc::SYS_epoll_pwait2 => args[3] = ZERO_TIME,
         _ => args[3] = 0,
     }
-    // Signals are waited for elsewhere.
+    // Drop the signal mask argument. Signals are handled separately.
     match call.number {
         libc::SYS_ppoll => args[3] = 0,
         libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => args[4] = 0,
@@ -37,7 +37,7 @@ pub(super) fn look(world: &mut World, call: &Call) -> Result<i64, i32> {
     let sets = sets_of(call);
     let result = world.inject(call.thread, call.number, args).unwrap_or(0);
     if result == 0 {
-        // The kernel has emptied what was asked for.
+        // The kernel has cleared the `select` sets. Restore them for the next attempt.
         for (at, bytes) in sets {
             call.memory.write(at, &bytes);
         }
@@ -58,14 +58,14 @@ fn sets_of(call: &Call) -> Vec<(u64, Vec<u8>)> {
         .collect()
 }
 
-/// How long each set of descriptors is that `select` is given.
+/// Returns the size in bytes of each descriptor set passed to `select`.
 pub(super) fn set_bytes(call: &Call) -> usize {
     (call.args[0] as usize).min(MOST_DESCRIPTORS).div_ceil(64) * 8
 }
 
-/// Which of these events a descriptor has.
+/// Polls a descriptor for the `wanted` events and returns `revents`.
 pub(super) fn events(world: &mut World, call: &Call, fd: i32, wanted: c_short) -> c_short {
-    // The entry, and behind it a timeout of 0.
+    // A `struct pollfd`, followed by a zero timeout.
     let mut entry = [0; 8 + 16];
     entry[..4].copy_from_slice(&fd.to_le_bytes());
     entry[4..6].copy_from_slice(&wanted.to_le_bytes());
@@ -84,7 +84,7 @@ pub(super) fn events(world: &mut World, call: &Call, fd: i32, wanted: c_short) -
     }
 }
 
-/// Whether calls at a descriptor return at once.
+/// Returns whether I/O on a descriptor returns immediately, because it is non-blocking or invalid.
 pub(super) fn never_waits(world: &mut World, call: &Call, fd: i32) -> bool {
     let args = [
         u64::from(fd.cast_unsigned()),
@@ -100,7 +100,7 @@ pub(super) fn never_waits(world: &mut World, call: &Call, fd: i32) -> bool {
     flags < 0 || flags & i64::from(libc::O_NONBLOCK) != 0
 }
 
-/// `SOCK_STREAM` or another kind of socket; 0 when it is none.
+/// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
 pub(super) fn kind_of_socket(world: &mut World, call: &Call, fd: i32) -> i32 {
     const LENGTH: u64 = POLLFD + 8;
     call.memory
@@ -114,25 +114,25 @@ pub(super) fn kind_of_socket(world: &mut World, call: &Call, fd: i32) -> i32 {
         LENGTH,
         0,
     ];
-    // Where that fails, what stands there is still 0.
+    // On failure, the buffer still contains 0.
     let _error = world.inject(call.thread, libc::SYS_getsockopt, args);
     call.memory.u32(POLLFD).map_or(0, u32::cast_signed)
 }
 
-/// Sets the count of an eventfd back to 0.
+/// Resets an eventfd counter to 0.
 pub(super) fn empty_counter(world: &mut World, call: &Call, fd: i32) {
     if events(world, call, fd, POLLIN) & POLLIN != 0 {
         let args = [u64::from(fd.cast_unsigned()), POLLFD, 8, 0, 0, 0];
-        // What was counted does not matter.
+        // The previous value is not needed.
         let _count = world.inject(call.thread, libc::SYS_read, args);
     }
 }
 
-/// Adds to the count of an eventfd, by a thread that waits.
+/// Adds `times` to an eventfd counter by injecting a `write` into a blocked thread.
 pub(crate) fn add_to_counter(world: &mut World, thread: ThreadId, fd: i32, times: u64) {
     let tid = world.thread(thread).tid;
     Memory(tid).write(POLLFD, &times.to_le_bytes());
     let args = [u64::from(fd.cast_unsigned()), POLLFD, 8, 0, 0, 0];
-    // A counter that is full stays full.
+    // Ignore failure: a full counter stays full.
     let _written = world.inject(thread, libc::SYS_write, args);
 }

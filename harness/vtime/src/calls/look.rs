@@ -1,5 +1,5 @@
-//! Looking at a process's descriptors: from outside, without changing anything, or from inside
-//! where that is forbidden.
+//! Probes a tracee's file descriptors, through duplicates in the tracer or, where `pidfd_getfd` is
+//! not permitted, through injected system calls.
 
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
@@ -12,7 +12,7 @@ use crate::raw::descriptors;
 use crate::world::World;
 use crate::world::table::Watched;
 
-/// What a call would find at a descriptor.
+/// A probe for the state of one of the tracee's descriptors.
 #[derive(Debug)]
 pub(super) struct Look {
     fd: i32,
@@ -21,15 +21,15 @@ pub(super) struct Look {
 
 #[derive(Debug)]
 enum Way {
-    /// By a second descriptor for the same; nothing when there is no such descriptor.
+    /// Uses a duplicate of the descriptor in the tracer. `None` if it could not be duplicated.
     Outside(Option<Rc<OwnedFd>>),
-    /// Its thread is made to ask.
+    /// Injects system calls into the tracee.
     Inside,
 }
 
 impl Look {
-    /// At a descriptor of the call's process. A call that already waits keeps the open file that it
-    /// began with, even if the descriptor has been closed or reused since.
+    /// Creates a probe for the caller's descriptor `fd`. A blocked call keeps the open file that it
+    /// started with, even if the descriptor has since been closed or reused.
     pub(super) fn at(world: &World, call: &Call, fd: i32) -> Self {
         let way = if world.looks_from_outside(call.thread) {
             Way::Outside(Self::second(world, call, fd))
@@ -50,7 +50,7 @@ impl Look {
             .map(Rc::new)
     }
 
-    /// Which of these events it has now; `POLLNVAL` when there is no such descriptor.
+    /// Polls for the `wanted` events. Returns `POLLNVAL` if the descriptor does not exist.
     pub(super) fn events(&self, world: &mut World, call: &Call, wanted: c_short) -> c_short {
         match &self.way {
             Way::Outside(Some(descriptor)) => descriptors::events(descriptor, wanted),
@@ -59,7 +59,7 @@ impl Look {
         }
     }
 
-    /// Whether calls at it return at once. A descriptor that does not exist fails at once.
+    /// Returns whether I/O returns immediately, because the descriptor is non-blocking or invalid.
     pub(super) fn never_waits(&self, world: &mut World, call: &Call) -> bool {
         match &self.way {
             Way::Outside(Some(descriptor)) => descriptors::is_nonblocking(descriptor),
@@ -68,7 +68,7 @@ impl Look {
         }
     }
 
-    /// `SOCK_STREAM` or another kind; 0 when it is no socket.
+    /// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
     pub(super) fn kind_of_socket(&self, world: &mut World, call: &Call) -> i32 {
         match &self.way {
             Way::Outside(Some(descriptor)) => descriptors::kind_of_socket(descriptor),
@@ -77,7 +77,8 @@ impl Look {
         }
     }
 
-    /// What an epoll descriptor has to report, seen from outside.
+    /// Fetches up to `most` ready events from an epoll descriptor. Fails with `EBADF` if the tracer
+    /// has no duplicate of it.
     pub(super) fn epoll_events(&self, most: usize) -> std::io::Result<(Vec<u8>, usize)> {
         match &self.way {
             Way::Outside(Some(descriptor)) => descriptors::epoll_events(descriptor, most),
@@ -85,7 +86,7 @@ impl Look {
         }
     }
 
-    /// What to watch until one of these events is there; nothing where that is forbidden.
+    /// Converts the probe into a watch for `events`. Returns `None` if the tracer has no duplicate.
     pub(super) fn watch(self, events: c_short) -> Option<Watched> {
         Some(Watched {
             fd: self.fd,
@@ -94,7 +95,7 @@ impl Look {
         })
     }
 
-    /// The descriptor itself.
+    /// Returns the tracer's duplicate of the descriptor, if any.
     pub(super) fn into_descriptor(self) -> Option<Rc<OwnedFd>> {
         match self.way {
             Way::Outside(descriptor) => descriptor,
@@ -103,7 +104,7 @@ impl Look {
     }
 }
 
-/// A look at a file: one more at the same, when nothing has happened since, is in vain.
+/// Charges a repeated lookup of the same path as an empty poll if nothing has happened in between.
 pub(super) fn at_file(world: &mut World, call: &Call) {
     let is_look = match call.number {
         legacy::SYS_open => call.int(1) & libc::O_ACCMODE == libc::O_RDONLY,
@@ -117,7 +118,7 @@ pub(super) fn at_file(world: &mut World, call: &Call) {
         | libc::SYS_faccessat2 => true,
         _ => false,
     };
-    // An empty name stands for a descriptor.
+    // With an empty path, the call refers to a descriptor.
     let path = call
         .path
         .as_ref()
@@ -129,7 +130,7 @@ pub(super) fn at_file(world: &mut World, call: &Call) {
     }
 }
 
-/// What a descriptor stands for: a path, or something like `pipe:[123]`.
+/// Returns the target of a descriptor's `/proc` link: a path, or a name such as `pipe:[123]`.
 pub(super) fn name(call: &Call, fd: i32) -> Vec<u8> {
     use std::os::unix::ffi::OsStringExt;
     let link = std::fs::read_link(format!("/proc/{}/fd/{fd}", call.memory.0));
@@ -137,14 +138,14 @@ pub(super) fn name(call: &Call, fd: i32) -> Vec<u8> {
         .unwrap_or_default()
 }
 
-/// Whether a descriptor that has a path is a pipe.
+/// Returns whether a descriptor that has a path refers to a FIFO.
 pub(super) fn is_named_pipe(call: &Call, fd: i32) -> bool {
     use std::os::unix::fs::FileTypeExt;
     let found = std::fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0));
     found.is_ok_and(|file| file.file_type().is_fifo())
 }
 
-/// Which of all counters a descriptor is; nothing when it is none.
+/// Returns the `eventfd-id` of a descriptor, or `None` if it is not an eventfd.
 pub(crate) fn identity(process: i32, fd: i32) -> Option<String> {
     let info = std::fs::read_to_string(format!("/proc/{process}/fdinfo/{fd}")).ok()?;
     let id = info

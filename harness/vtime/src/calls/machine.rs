@@ -1,10 +1,10 @@
-//! The machine: its random numbers, processors, memory and network.
+//! Virtualizes the host's randomness, CPUs, memory size and network access.
 
 use super::{Answer, Call, error};
 use crate::model::paths::contents::{FREE_BYTES, MEMORY_BYTES};
 use crate::world::World;
 
-/// At most so many random bytes at once.
+/// The maximum number of bytes that one `getrandom` call returns.
 const MOST_RANDOM: u64 = 1 << 20;
 
 pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
@@ -54,7 +54,7 @@ fn sysinfo(world: &World, call: &Call) -> Answer {
     }
 }
 
-/// The processors that programs see, as bits.
+/// Emulates `sched_getaffinity` with a mask of the CPUs that are visible to tracees.
 fn affinity(world: &World, call: &Call) -> Answer {
     let visible = world.settings.visible_cpus.clamp(1, 64);
     let mask = u64::MAX >> (64 - visible);
@@ -67,7 +67,7 @@ fn affinity(world: &World, call: &Call) -> Answer {
     }
 }
 
-/// The outside world answers in its own time, so there is none.
+/// Rejects all sockets except Unix domain sockets, because network timing is nondeterministic.
 fn socket(world: &mut World, call: &Call) -> Answer {
     let family = match call.int(0) {
         libc::AF_UNIX => return Answer::Pass,

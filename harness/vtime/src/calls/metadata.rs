@@ -1,4 +1,4 @@
-//! What is told of files: their numbers and times, and how much room is left for them.
+//! Virtualizes file metadata: inode numbers, timestamps and free disk space.
 
 use std::ffi::OsStr;
 use std::mem::offset_of;
@@ -17,13 +17,13 @@ use crate::world::table::{Amend, ThreadId};
 const SECOND_NS: i128 = 1_000_000_000;
 const BLOCK_BYTES: u64 = 512;
 
-/// What files of `/proc` say about themselves.
+/// The `st_blksize` that files in `/proc` report.
 const KERNEL_BLOCK_BYTES: u64 = 1024;
 
-/// Files are as old as the run if they changed so shortly before it: their directories did.
+/// Files changed this shortly before the run count as part of it, as the node directories do.
 const BEFORE_NS: i128 = SECOND_NS;
 
-/// Where things stand in `struct stat` and in `struct statx`.
+/// Field offsets in `struct stat` or `struct statx`.
 struct Layout {
     bytes: usize,
     device: usize,
@@ -60,8 +60,8 @@ const STATX: Layout = Layout {
     born: Some(80),
 };
 
-/// What is told of files that can be found from here, at once; else the kernel tells, and it is put
-/// right afterwards.
+/// Handles a `stat` or `statfs` call in the tracer if possible. Otherwise, the kernel executes the
+/// call and the result is rewritten on system call exit.
 pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     if let Some(answer) = from_here(world, call) {
         return answer;
@@ -72,7 +72,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     })
 }
 
-/// Lets the kernel make a call whose arguments have been changed, which may tell of a file.
+/// Passes a call with rewritten arguments to the kernel, and amends any file metadata it returns.
 pub(super) fn after(call: &Call, amend: Amend) -> Answer {
     let metadata = matches!(
         call.number,
@@ -81,7 +81,7 @@ pub(super) fn after(call: &Call, amend: Amend) -> Answer {
     Answer::PassAndAmend(Amend { metadata, ..amend })
 }
 
-/// The call has been made: what it wrote becomes what programs see.
+/// Rewrites the output of a completed `stat` or `statfs` call with virtual values.
 pub(crate) fn put_right(world: &mut World, id: ThreadId) {
     let call = Call::of(world, id, true);
     match call.number {
@@ -92,7 +92,7 @@ pub(crate) fn put_right(world: &mut World, id: ThreadId) {
     }
 }
 
-/// Half of the file system is free.
+/// Rewrites a `struct statfs` to report half of the blocks and inodes as free.
 fn room(call: &Call) {
     const TOTAL: u64 = 16;
     const FREE: [u64; 2] = [24, 32];
@@ -107,8 +107,8 @@ fn room(call: &Call) {
     call.memory.write(at + FREE_NUMBERS, &numbers.to_le_bytes());
 }
 
-/// Answers a `stat` call with metadata that the harness reads itself; `None` where the harness
-/// might see another file than the node does, as in `/proc`.
+/// Emulates a `stat` call with metadata that the tracer reads itself. Returns `None` if the kernel
+/// must handle it, as in `/proc`, where the tracer might see a different file than the tracee.
 fn from_here(world: &mut World, call: &Call) -> Option<Answer> {
     let at = match call.number {
         libc::SYS_fstat | legacy::SYS_stat | legacy::SYS_lstat => call.args[1],
@@ -122,7 +122,7 @@ fn from_here(world: &mut World, call: &Call) -> Option<Answer> {
             return is_missing.then(|| super::error(libc::ENOENT));
         }
     };
-    // A link may lead to the kernel's files, which are others for everybody.
+    // A symlink may lead into `/proc`, whose files depend on the calling process.
     if found.blksize() == KERNEL_BLOCK_BYTES {
         return None;
     }
@@ -132,21 +132,22 @@ fn from_here(world: &mut World, call: &Call) -> Option<Answer> {
     written.then_some(Answer::Return(0))
 }
 
-/// Whether the call is about a file by its name, not by its descriptor.
+/// Returns whether the call identifies the file by path rather than by descriptor.
 fn has_name(call: &Call) -> bool {
     call.path.as_ref().is_some_and(|name| !name.is_empty())
 }
 
-/// Where a file is found from here.
+/// The location of a tracee's file, as seen from the tracer.
 struct Place {
     path: PathBuf,
     follows: bool,
-    /// The program's root, if it has its own: paths and links must not lead out of it.
+    /// The tracee's root directory, if it has its own. Paths and symlinks must not escape it.
     root: Option<PathBuf>,
 }
 
 impl Place {
-    /// The file that a call asks for; nothing for those that are others for everybody.
+    /// Locates the file that a call refers to. Returns `None` for paths that may resolve
+    /// differently in the tracer.
     fn of(world: &World, call: &Call) -> Option<Self> {
         let (directory, flags) = match call.number {
             legacy::SYS_stat => (libc::AT_FDCWD, 0),
@@ -195,15 +196,15 @@ impl Place {
     }
 }
 
-/// Files that are not the same for a program and for us.
+/// Directories whose contents may differ between the tracee and the tracer.
 const ELSEWHERE: [&str; 3] = ["/proc", "/dev", "/sys"];
 
-/// When a file came into being, by the machine's clock.
+/// Returns a file's real creation time in nanoseconds since the Unix epoch, or 0 if unavailable.
 fn born_ns(found: &std::fs::Metadata) -> i128 {
     found.created().map_or(0, since_1970_ns)
 }
 
-/// A `struct stat`.
+/// Encodes metadata as a `struct stat`.
 fn stat(found: &std::fs::Metadata) -> [u8; STAT.bytes] {
     let mut told = [0; STAT.bytes];
     let words = [
@@ -222,7 +223,7 @@ fn stat(found: &std::fs::Metadata) -> [u8; STAT.bytes] {
     for (at, word) in words {
         put_word(&mut told, at, word);
     }
-    // These have four bytes in the kernel, even where their fields have eight.
+    // These values are 32 bits wide in the kernel, even where the field has 64 bits.
     let halves = [
         (offset_of!(libc::stat, st_nlink), found.nlink() as u32),
         (offset_of!(libc::stat, st_mode), found.mode()),
@@ -238,7 +239,7 @@ fn stat(found: &std::fs::Metadata) -> [u8; STAT.bytes] {
 
 fn file(world: &mut World, call: &Call, at: u64, layout: &Layout) {
     if let Some(mut told) = call.memory.block(at, layout.bytes) {
-        // Not all calls tell when it came into being.
+        // Only `statx` reports the creation time, so look it up separately.
         let place = Place::of(world, call);
         let born = || place.and_then(|place| place.look().ok());
         show(world, call, &mut told, layout, || {
@@ -248,7 +249,7 @@ fn file(world: &mut World, call: &Call, at: u64, layout: &Layout) {
     }
 }
 
-/// What the machine tells of a file becomes what programs see.
+/// Replaces the real metadata in `told` with the virtual values that the tracee sees.
 fn show(
     world: &mut World,
     call: &Call,

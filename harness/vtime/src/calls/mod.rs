@@ -1,7 +1,7 @@
-//! Answers to the system calls that are trapped; one file for each family.
+//! Handlers for trapped system calls, with one module per family.
 //!
-//! A call is answered at its beginning, while its thread is stopped: with a result of ours, by
-//! letting the kernel make it, or by letting the thread wait. The kernel never decides who wakes.
+//! A system call is handled on entry, while the tracee is stopped. The handler emulates the call,
+//! passes it to the kernel, or blocks the thread. The kernel never decides which thread wakes.
 
 pub(crate) mod attempts;
 pub(crate) mod children;
@@ -29,40 +29,40 @@ use crate::memory::Memory;
 use crate::world::World;
 use crate::world::table::{Amend, ThreadId, Wait};
 
-/// What becomes of a call.
+/// The action to take for a trapped system call.
 #[derive(Debug)]
 pub(crate) enum Answer {
-    /// It has this result; negative ones are numbers of errors.
+    /// Skip the call and return this value. A negative value is a negated errno.
     Return(i64),
-    /// The kernel makes it.
+    /// Let the kernel execute the call.
     Pass,
-    /// The kernel makes it, and something is put right afterwards.
+    /// Let the kernel execute the call, then amend its arguments or results on exit.
     PassAndAmend(Amend),
-    /// Its thread waits, until this time at most.
+    /// Block the thread, with an optional deadline.
     Wait(Wait, Option<TimeNs>),
-    /// It has the result 0, and other threads come first.
+    /// Return 0 and yield to other threads.
     GiveWay,
-    /// Its thread ends.
+    /// The thread exits.
     End,
-    /// Its process ends.
+    /// The whole process exits.
     EndProcess,
 }
 
-/// An error as a result.
+/// Returns an answer that fails the call with errno `number`.
 pub(crate) fn error(number: i32) -> Answer {
     Answer::Return(-i64::from(number))
 }
 
-/// A call that is about to be made.
+/// A system call that a tracee is entering.
 #[derive(Debug, Clone)]
 pub(crate) struct Call {
     pub(crate) thread: ThreadId,
     pub(crate) number: i64,
     pub(crate) args: [u64; 6],
     pub(crate) memory: Memory,
-    /// Whether the thread has waited in it already.
+    /// Whether the thread has already blocked in this call.
     pub(crate) again: bool,
-    /// The name of the file that it is about, if it has one.
+    /// The call's first path argument, if any.
     pub(crate) path: Option<Vec<u8>>,
 }
 
@@ -82,7 +82,7 @@ impl Call {
         }
     }
 
-    /// An argument that is an `int`.
+    /// Returns argument `index` as a C `int`.
     #[expect(
         clippy::cast_possible_truncation,
         reason = "the kernel takes the low half"
@@ -92,7 +92,7 @@ impl Call {
     }
 }
 
-/// Answers the call that a thread is about to make.
+/// Dispatches the system call that a thread is entering to its handler.
 pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
     let call = Call::of(world, id, again);
     look::at_file(world, &call);
@@ -163,7 +163,7 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
     }
 }
 
-/// Calls about files, locks and ids.
+/// Dispatches system calls for files, locks, System V and POSIX IPC, and process IDs.
 fn other(world: &mut World, call: &Call) -> Answer {
     match call.number {
         legacy::SYS_stat

@@ -1,4 +1,4 @@
-//! Waiting until one of many descriptors is ready: poll, select, epoll.
+//! I/O multiplexing: `poll`, `select` and `epoll`.
 
 use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
 
@@ -18,14 +18,15 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     if let Some(blocked) = world.own_mask(call.thread)
         && pending(call.memory.0) & !blocked != 0
     {
-        // The call ends at once, and the kernel calls the signal's handler within it.
+        // An unblocked signal is pending, so the kernel runs its handler and returns at once.
         return Answer::Pass;
     }
     let mut watched = Vec::new();
     match look(world, call, &mut watched) {
         Err(number) => error(number),
         Ok(0) => {
-            // One that could not be borrowed is not seen to: only a look at the call can tell.
+            // If any descriptor could not be duplicated, watch none. Only retrying the call can
+            // then detect readiness.
             world.thread_mut(call.thread).watched = watched
                 .into_iter()
                 .collect::<Option<_>>()
@@ -39,18 +40,18 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// Whether a wait for a descriptor can end.
+/// The outcome of rechecking a blocked system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum End {
-    /// Not yet.
+    /// The call is still blocked.
     NotYet,
-    /// With this result.
+    /// The call completes with this return value.
     Result(i64),
-    /// With another answer, when it is the thread's turn: what is there may be taken by another.
+    /// Handle the call again once the thread is scheduled. Another thread may take the data first.
     AnswerAgain,
 }
 
-/// Looks whether the wait of a thread for a descriptor can end; writes down what is ready.
+/// Checks whether a thread's wait for I/O can complete, and writes any ready events to the tracee.
 pub(crate) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
     let call = Call::of(world, id, true);
     let found = match call.number {
@@ -71,7 +72,7 @@ pub(crate) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
     }
 }
 
-/// Says that nothing was ready, when the time is over.
+/// Clears the `select` descriptor sets after a timeout, to report that nothing is ready.
 pub(crate) fn clear_results(world: &World, id: ThreadId) {
     let call = Call::of(world, id, true);
     match call.number {
@@ -85,7 +86,8 @@ pub(crate) fn clear_results(world: &World, id: ThreadId) {
     }
 }
 
-/// Says how much of the time limit is left, as the kernel does where a program can see that.
+/// Writes the remaining time to the timeout argument of `select`, `pselect6` or `ppoll`, as the
+/// kernel does.
 pub(crate) fn tell_time_left(world: &World, id: ThreadId) {
     let call = Call::of(world, id, true);
     let Some(until_ns) = world.thread(id).until_ns else {
@@ -100,8 +102,8 @@ pub(crate) fn tell_time_left(world: &World, id: ThreadId) {
     };
 }
 
-/// How many are ready now, or the number of an error; writes the results down. Adds what to watch
-/// when none is.
+/// Polls without blocking and writes the results to the tracee. Returns the number of ready
+/// descriptors, or an errno. Adds the descriptors to `watched` in case the call has to block.
 fn look(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
     if !world.looks_from_outside(call.thread) {
         return inside::look(world, call);
@@ -113,7 +115,7 @@ fn look(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32>
     }
 }
 
-/// What to watch; `None` for what cannot be watched.
+/// The descriptors to watch, with `None` for each one that cannot be watched.
 type Watch = Vec<Option<Watched>>;
 
 fn poll(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
@@ -205,7 +207,7 @@ fn epoll(world: &World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
     }
 }
 
-/// Nothing is ready.
+/// Handles a call with no ready descriptors: blocks the thread unless the timeout is zero.
 fn wait(world: &mut World, call: &Call) -> Answer {
     let id = call.thread;
     if call.again {
@@ -229,7 +231,7 @@ fn wait(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// How long the call waits at most; `None` for ever.
+/// Returns the call's timeout in nanoseconds, or `None` if it waits indefinitely.
 fn timeout(call: &Call) -> Result<Option<TimeNs>, ()> {
     let timespec = |at: u64| match at {
         0 => Ok(None),

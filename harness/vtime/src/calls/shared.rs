@@ -1,7 +1,7 @@
-//! Names of shared memory and semaphores (`shm_open`, `sem_open`): each node has its own.
+//! Per-node namespaces for POSIX shared memory and semaphores (`shm_open`, `sem_open`).
 //!
-//! They are files of `/dev/shm`, where those of a program that was killed stay, and the next run
-//! with the same seed would choose the same names. A node's stand in its directory instead.
+//! These objects are files in `/dev/shm`. They outlive a killed program, and the next run with the
+//! same seed would reuse their names, so the paths are redirected into the node's directory.
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
@@ -16,10 +16,10 @@ use crate::world::table::Amend;
 
 const SHARED: &str = "/dev/shm";
 
-/// Below a node's directory; a program that lists its directory shall not wonder.
+/// Subdirectory of the node's directory, hidden so that it stays out of ordinary listings.
 const OWN: &str = ".shm";
 
-/// Where the arguments of a call are that are paths.
+/// Returns the indices of a system call's path arguments.
 pub(super) fn paths_of(call: i64) -> &'static [usize] {
     match call {
         legacy::SYS_open
@@ -41,7 +41,8 @@ pub(super) fn paths_of(call: i64) -> &'static [usize] {
     }
 }
 
-/// Makes the call mean the node's own files; what is to be put right afterwards, if it did not.
+/// Redirects `/dev/shm` paths in a system call to the node's own directory. Returns the arguments
+/// to restore afterwards, or `None` if the call is unchanged.
 pub(super) fn moved(world: &World, call: &Call) -> Option<Amend> {
     world.process_of(call.thread).page?;
     let node = &world.nodes[world.node_of(call.thread)];
@@ -59,7 +60,7 @@ pub(super) fn moved(world: &World, call: &Call) -> Option<Amend> {
         let Ok(rest) = Path::new(OsStr::from_bytes(path)).strip_prefix(SHARED) else {
             continue;
         };
-        // Where that fails, so does the call.
+        // If this fails, the tracee's system call fails too.
         let _made = std::fs::create_dir_all(node.directory.join(OWN));
         let directory = node.inner_directory().join(OWN);
         let mut text = directory.join(rest).into_os_string().into_vec();

@@ -1,4 +1,4 @@
-//! Sending signals, waiting for them, and saying what to do with them.
+//! System calls that send signals, wait for signals and set signal dispositions.
 
 use super::{Answer, Call, children, error, groups};
 use crate::arch::legacy;
@@ -26,11 +26,11 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
         }
         libc::SYS_rt_sigtimedwait => timed_wait(world, call),
         legacy::SYS_signalfd | libc::SYS_signalfd4 => {
-            // What is in it depends on who looks: from outside it seems to be empty.
+            // A signalfd reports the poller's own signals, so it appears empty to the tracer.
             world.process_of_mut(call.thread).looks_from_inside = true;
             Answer::Pass
         }
-        // A signal that is pending ends these at once, and the kernel knows.
+        // `pause` and `rt_sigsuspend`. The kernel returns at once if a signal is deliverable.
         _ => suspend(world, call),
     }
 }
@@ -49,7 +49,7 @@ fn kill(world: &mut World, call: &Call) -> Answer {
             }
     };
     let mut targets: Vec<ProcessId> = world.processes.keys().copied().filter(is_target).collect();
-    // The sender last: it may end itself.
+    // Signal the sender last, because it may kill itself.
     targets.sort_by_key(|id| *id == own);
     let mut answer = error(libc::ESRCH);
     for to in targets {
@@ -62,12 +62,13 @@ fn kill(world: &mut World, call: &Call) -> Answer {
     answer
 }
 
-/// The living process that a program means by this id.
+/// Returns the live process with the virtual PID `shown`.
 fn process(world: &World, call: &Call, shown: i32) -> Option<ProcessId> {
     groups::find(world, call, shown).filter(|id| world.is_alive(*id))
 }
 
-/// Sends a signal to a process, by the thread itself: who gets it sees who sent it.
+/// Signals a process by injecting the call into the calling thread, so that the receiver sees the
+/// correct sender.
 fn send(world: &mut World, call: &Call, to: ProcessId) -> Answer {
     let own = world.thread(call.thread).process;
     let signal = call.int(1);
@@ -119,7 +120,7 @@ fn one_thread(world: &mut World, call: &Call, index: usize) -> Answer {
     Answer::Return(result.unwrap_or(0))
 }
 
-/// The kernel knows which process stands behind the descriptor, and so do we.
+/// Handles `pidfd_send_signal`, resolving the pidfd so that the tracer can track the signal.
 fn by_descriptor(world: &mut World, call: &Call) -> Answer {
     let real = children::process_of_descriptor(call, call.int(0));
     let shown = real.and_then(|real| world.ids.to_virtual(real));

@@ -1,4 +1,4 @@
-//! Sleeping, and giving way to other threads.
+//! Handles `nanosleep`, `clock_nanosleep` and `sched_yield`.
 
 use super::{Answer, Call, error};
 use crate::command::TimeNs;
@@ -31,7 +31,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     }
 }
 
-/// A sleep that is over at once only gives way.
+/// Sleeps until `until_ns`, or just yields if that deadline has already been reached.
 fn until(world: &mut World, id: ThreadId, until_ns: TimeNs) -> Answer {
     if until_ns <= world.process_of(id).local_ns {
         give_way(world, id)
@@ -40,7 +40,7 @@ fn until(world: &mut World, id: ThreadId, until_ns: TimeNs) -> Answer {
     }
 }
 
-/// Two threads that do nothing else must see time pass, too.
+/// Yields and charges virtual time, so that threads that only yield still advance the clock.
 fn give_way(world: &mut World, id: ThreadId) -> Answer {
     world.spend_on_idle_look(id);
     world.process_of_mut(id).gives_way = true;

@@ -1,4 +1,4 @@
-//! Timers that report by a descriptor or a signal.
+//! Timers that notify through a file descriptor or a signal.
 
 use super::look::{self, Look};
 use super::{Answer, Call, error, inside};
@@ -10,7 +10,7 @@ use crate::raw::trace::set_registers;
 use crate::world::World;
 use crate::world::table::{PosixTimer, TimerFd, TimerKey};
 
-/// `sigevent.sigev_notify`.
+/// Values of `sigevent.sigev_notify`.
 const NOTIFY_NONE: i32 = 1;
 const NOTIFY_THREAD_ID: i32 = 4;
 
@@ -35,7 +35,7 @@ enum Unit {
     Us,
 }
 
-/// An eventfd takes the place of a timerfd: both count, and are readable when the count is not 0.
+/// Creates an eventfd in place of a timerfd. Both are counters that are readable when nonzero.
 fn create_descriptor(world: &World, call: &Call) -> Answer {
     let mut registers = world.thread(call.thread).registers;
     registers.set_call(libc::SYS_eventfd2);
@@ -76,7 +76,7 @@ fn set_descriptor(world: &mut World, call: &Call) -> Answer {
         identity,
     };
     world.process_mut(process).timer_fds.insert(fd, timer);
-    // Which clock it has is not kept: moments of the wall clock are far greater than others.
+    // The clock ID is not stored. Infer it: wall-clock timestamps far exceed monotonic ones.
     let is_wall = value_ns > crate::model::clock::WALL_NS / 2;
     let clock = if is_wall {
         libc::CLOCK_REALTIME
@@ -97,13 +97,13 @@ fn set_descriptor(world: &mut World, call: &Call) -> Answer {
     Answer::Return(0)
 }
 
-/// What a timer is set to, by the node's clocks.
+/// A timer setting, measured by the node's clocks.
 #[derive(Debug, Clone, Copy)]
 struct Setting {
-    /// How long, or when; 0 stops the timer.
+    /// Relative or absolute expiration time. Zero disarms the timer.
     value_ns: u64,
     interval_ns: u64,
-    /// The clock, when `value_ns` is a moment.
+    /// The clock ID, if `value_ns` is an absolute time.
     absolute: Option<i32>,
 }
 
@@ -127,12 +127,12 @@ fn set(world: &mut World, call: &Call, key: TimerKey, setting: Setting) {
     );
 }
 
-/// Writes interval and time left.
+/// Writes the timer's interval and remaining time to the tracee's memory at `at`.
 fn tell(world: &World, call: &Call, key: TimerKey, at: u64, unit: Unit) -> Answer {
     let timer = world.timers.get(key);
     let now_ns = world.process_of(call.thread).local_ns;
     let interval_ns = timer.as_ref().map_or(0, |t| t.interval_ns);
-    // A timer that is set never says that nothing is left.
+    // An armed timer never reports zero remaining time, which would mean that it is disarmed.
     let left_ns = timer.map_or(0, |t| t.next_ns.saturating_sub(now_ns).max(1_000));
     let written = match unit {
         Unit::Ns => {

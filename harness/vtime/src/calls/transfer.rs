@@ -1,4 +1,4 @@
-//! Reading, receiving and accepting: let pass when they would not wait.
+//! Read, receive and accept calls, which are passed to the kernel once they would not block.
 
 use libc::{POLLIN, POLLOUT};
 
@@ -7,10 +7,10 @@ use super::{Answer, Call, error};
 use crate::world::World;
 use crate::world::table::{Amend, Sender, Wait};
 
-/// A descriptor that is known without looking: a node's stdin is a pipe.
+/// A node's stdin is known to be a pipe, so its file type needs no lookup.
 const STDIN: i32 = 0;
 
-/// At most so many random bytes at once.
+/// Maximum number of random bytes returned by one read.
 const MOST_RANDOM: usize = 1 << 16;
 
 pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
@@ -20,7 +20,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
         if matches!(&name[..], b"/dev/urandom" | b"/dev/random") && call.number == libc::SYS_read {
             return random(world, call);
         }
-        // Files never wait for long, but named pipes do.
+        // Regular files never block for long, but FIFOs do.
         if name.first() == Some(&b'/') && !look::is_named_pipe(call, fd) {
             return Answer::Pass;
         }
@@ -38,7 +38,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     Answer::Wait(Wait::Io, None)
 }
 
-/// Something is there. Signals tell who sent them.
+/// Passes a call on a ready descriptor to the kernel. A signalfd read has its sender fixed up.
 fn taken(world: &World, call: &Call) -> Answer {
     let process = world.process_of(call.thread);
     if call.number == libc::SYS_read
@@ -53,7 +53,7 @@ fn taken(world: &World, call: &Call) -> Answer {
     Answer::Pass
 }
 
-/// Whether the wait for the descriptor can end: there is something to read, or room to write.
+/// Returns whether the descriptor is writable (for `write`) or readable (for other calls).
 pub(super) fn is_ready(world: &mut World, call: &Call) -> bool {
     let wanted = if call.number == libc::SYS_write {
         POLLOUT

@@ -1,7 +1,7 @@
-//! Long writes to pipes and sockets.
+//! Large writes to pipes and sockets.
 //!
-//! The kernel waits in them when there is room for a part only. So the thread makes them in parts
-//! which always fit where there is any room, and waits here between them.
+//! Such a write blocks in the kernel if only part of the data fits. The tracer splits it into
+//! chunks that fit whenever the descriptor is writable, and suspends the thread between chunks.
 
 use libc::{POLLOUT, SOCK_STREAM};
 
@@ -11,17 +11,17 @@ use crate::image::page;
 use crate::world::World;
 use crate::world::table::Wait;
 
-/// A pipe or a stream that has any room has room for so much.
+/// Chunk size. A writable pipe or stream socket accepts this many bytes without blocking.
 const PART_BYTES: u64 = 4096;
 
-/// Where a part stands.
+/// Address of the `iovec` that describes the current chunk.
 const VECTOR: u64 = page::SCRATCH + 128;
 
 pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
     let fd = call.int(0);
     let name = look::name(call, fd);
     let is_pipe = name.starts_with(b"pipe:");
-    // Files never wait for long; what a node writes to its stdout is taken while it writes.
+    // Files never block for long, and the tracer drains a node's stdout during the write.
     if !is_pipe && !name.starts_with(b"socket:") || world.is_output(call.thread, &name) {
         return Answer::Pass;
     }
@@ -49,7 +49,7 @@ pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
         if !call.memory.write(VECTOR, &place) {
             return Answer::Pass;
         }
-        // Another call than its own: one that is not trapped.
+        // Use `writev`, which the seccomp filter does not trap.
         let args = [call.args[0], VECTOR, 1, 0, 0, 0];
         let Some(result) = world.inject(call.thread, libc::SYS_writev, args) else {
             return error(libc::EIO);

@@ -1,9 +1,9 @@
-//! What is changed in a program's memory when it begins; pure, over bytes.
+//! Patches applied to a program's memory after exec, as pure functions over bytes.
 //!
-//! - `stack`: the first stack, with what the kernel tells a program.
-//! - `vdso`: where the functions are that would read clocks past the tracer.
-//! - `page`: what they are replaced by.
-//! - `sites`: system calls that are answered where they are made.
+//! - `stack`: the initial stack and its auxiliary vector.
+//! - `vdso`: locates the vDSO functions that would read clocks without the tracer noticing.
+//! - `page`: the clock page, which replaces those functions.
+//! - `sites`: system call sites that are patched to avoid a ptrace stop.
 
 pub(crate) mod page;
 pub(crate) mod sites;

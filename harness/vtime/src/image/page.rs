@@ -1,62 +1,61 @@
-//! The clock page: memory of ours in every traced process, that answers clock reads there, and
-//! frequent system calls: see `sites`.
+//! The clock page, which is mapped into every tracee and handles clock reads and frequent system
+//! calls (see `sites`) without a ptrace stop.
 //!
-//! Two thirds of all traps would be clock reads. The functions of the vDSO are redirected to code
-//! in this page, which adds a microsecond to the process's time and shows it; the tracer reads the
-//! time at each stop, and writes it when it has changed. Layout:
+//! Clock reads would otherwise cause two thirds of all stops. The vDSO functions are redirected to
+//! code in this page, which advances the process's time by 1 µs and returns it. The tracer reads
+//! the time at each stop and writes it back when it has changed. Layout:
 //!
-//! | offset | what |
+//! | offset | contents |
 //! |---|---|
-//! | 0x000 | [`LOCAL`]: the process's time, nanoseconds |
-//! | 0x008 | the time past which reads of clocks are traps, so that others get their turn |
-//! | 0x010 | how many looks in a row found nothing |
-//! | 0x014 | the ids of the process and of the thread that has the processor |
-//! | 0x01c | whether every read must be a trap, and every giving way |
-//! | 0x040 | [`BASES`]: what each of the clocks 0 to 11 shows more than that |
-//! | 0x200 | the code, from the processor's `page.S` |
-//! | 0x800 | [`SCRATCH`]: arguments of calls that the tracer changes |
+//! | 0x000 | [`LOCAL`]: the process's time in nanoseconds |
+//! | 0x008 | time limit after which clock reads trap, so that other processes can run |
+//! | 0x010 | number of consecutive empty polls |
+//! | 0x014 | virtual IDs of the process and the running thread |
+//! | 0x01c | flags that force every read and every yield to trap |
+//! | 0x040 | [`BASES`]: offsets of clocks 0 to 11 from the process's time |
+//! | 0x200 | code, from the architecture's `page.S` |
+//! | 0x800 | [`SCRATCH`]: arguments of system calls that the tracer rewrites |
 //!
-//! The page can be written and executed by the program that has it; one that scribbles on it
-//! deceives only itself.
+//! The tracee can write to and execute the page. A program that corrupts it only misleads itself.
 
 use super::vdso::Function;
 use crate::arch::SYSCALL;
 use crate::arch::page::{ADDRESS, CODE};
 
-/// The process's time.
+/// Address of the process's local time.
 pub(crate) const LOCAL: u64 = ADDRESS;
 
-/// What clocks show more than the process's time; 12 of them.
+/// Address of the 12 per-clock offsets from the process's time.
 pub(crate) const BASES: u64 = ADDRESS + 0x40;
 
-/// Room for arguments, to the page's end.
+/// Scratch space for system call arguments, extending to the end of the page.
 pub(crate) const SCRATCH: u64 = ADDRESS + 0x800;
 
-/// What is written at the beginning of a program: all up to [`SCRATCH`].
+/// Number of bytes initialized after exec: everything before [`SCRATCH`].
 pub(crate) const BYTES: usize = 0x800;
 pub(crate) const CODE_AT: usize = 0x200;
 
-/// After the only instruction whose calls the filter lets pass because of where it stands.
+/// Address just past the only system call instruction that the seccomp filter allows by location.
 pub(crate) const AFTER_FREE_CALL: u64 = ADDRESS + (CODE_AT + 0x1d0 + SYSCALL.len()) as u64;
 
-/// What stands at [`LOCAL`], and changes from turn to turn.
+/// The state stored at [`LOCAL`], which changes between time slices.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Moment {
-    /// The process's time.
+    /// The process's local time.
     pub(crate) local_ns: u64,
-    /// The time past which its reads are traps.
+    /// Time limit after which clock reads trap.
     pub(crate) limit_ns: u64,
-    /// Looks without result, one after the other.
+    /// Number of consecutive empty polls.
     pub(crate) looks_in_vain: u32,
-    /// The process, and the thread that has the processor, as they see themselves.
+    /// Virtual IDs of the process and the running thread.
     pub(crate) ids: [i32; 2],
-    /// Whether what it reads must be put right afterwards.
+    /// Whether reads must trap so that the tracer can fix up their results.
     pub(crate) traps_reads: bool,
-    /// Whether another of its threads could run, so that giving way is a trap.
+    /// Whether another thread of the process is runnable, in which case yields must trap.
     pub(crate) has_others: bool,
 }
 
-/// The process's time and its looks without result, from what stands at [`LOCAL`].
+/// Decodes the process's time and its count of empty polls from the bytes at [`LOCAL`].
 pub(crate) fn read(bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32)> {
     let bytes = bytes()?;
     let (time, rest) = bytes.split_first_chunk()?;
@@ -66,7 +65,7 @@ pub(crate) fn read(bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32
     ))
 }
 
-/// The bytes of a [`Moment`].
+/// Size of a serialized [`Moment`].
 pub(crate) const MOMENT_BYTES: usize = 32;
 
 impl Moment {
@@ -83,7 +82,7 @@ impl Moment {
     }
 }
 
-/// The page as it is at the beginning of a program.
+/// Builds the initial contents of the page.
 pub(crate) fn build(moment: Moment, bases: &[u64; 12]) -> Box<[u8; BYTES]> {
     let mut page = Box::new([0; BYTES]);
     page[..MOMENT_BYTES].copy_from_slice(&moment.to_bytes());
@@ -94,7 +93,7 @@ pub(crate) fn build(moment: Moment, bases: &[u64; 12]) -> Box<[u8; BYTES]> {
     page
 }
 
-/// Where the page's version of a function stands.
+/// Returns the address of the page's replacement for a vDSO function.
 pub(crate) fn entry(function: Function) -> u64 {
     let offset = match function {
         Function::ClockGettime => 0x00,

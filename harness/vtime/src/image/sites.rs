@@ -1,24 +1,24 @@
-//! System calls that are answered where they are made.
+//! System call sites that are patched to avoid a ptrace stop.
 //!
-//! Some calls are so frequent, and so easily answered, that a stop for each of them is a quarter of
-//! all: those that ask for ids, look at descriptors, or read. The instruction before the one that
-//! makes such a call becomes a jump to a copy of the processor's `sites.S`, which stands nearby,
-//! executes that instruction and leads to the clock page. That answers what it can and returns
-//! behind the call, or goes on to the call, which is still there, and is trapped as ever.
+//! ID queries, polls and reads are easy to handle, yet would cause a quarter of all stops. The
+//! instruction before such a system call is replaced by a jump to a nearby trampoline, a copy of
+//! the architecture's `sites.S`. The trampoline executes the displaced instruction and enters the
+//! clock page. The page either handles the call and returns past it, or falls back to the original
+//! system call instruction, which traps as usual.
 
-/// Of each area, the memory in which copies stand.
+/// Size of each memory area that holds trampolines.
 pub(crate) const AREA_BYTES: u64 = 8192;
 
-/// For each copy.
+/// Size of one trampoline.
 pub(crate) const COPY_BYTES: u64 = 64;
 
-/// What is written at a site, and for it.
+/// The patch for one system call site, and its trampoline.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Change {
-    /// Where the changed instruction stands.
+    /// Address of the patched instruction.
     pub(crate) at: u64,
-    /// That instruction, and what stood behind it.
+    /// The patched instruction, followed by the original bytes after it.
     pub(crate) code: [u8; 8],
-    /// The copy to which it jumps; nothing when it leads to another site of the same function.
+    /// The trampoline, or `None` if the patch jumps to another site in the same function.
     pub(crate) copy: Option<Vec<u8>>,
 }

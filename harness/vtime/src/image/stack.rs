@@ -1,5 +1,4 @@
-//! The first stack of a program: arguments, environment, and the auxiliary vector, in which the
-//! kernel tells where to find what.
+//! A program's initial stack: arguments, environment and the ELF auxiliary vector.
 
 const END: u64 = 0;
 const HWCAP: u64 = 16;
@@ -7,25 +6,25 @@ const RANDOM: u64 = 25;
 const HWCAP2: u64 = 26;
 const VDSO: u64 = 33;
 
-/// More words than any program is given.
+/// Upper bound on the number of arguments, environment variables or auxiliary vector entries.
 const MOST_WORDS: u64 = 1 << 20;
 
-/// Entries of the auxiliary vector that are of use here.
+/// The auxiliary vector entries that the tracer uses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Auxv {
-    /// Where sixteen random bytes stand.
+    /// Address of the 16 random bytes (`AT_RANDOM`).
     pub(crate) random_at: Option<u64>,
-    /// Where the vDSO stands.
+    /// Address of the vDSO (`AT_SYSINFO_EHDR`).
     pub(crate) vdso_at: Option<u64>,
-    /// Where the entry stands that tells so.
+    /// Address of the `AT_SYSINFO_EHDR` entry itself.
     pub(crate) vdso_entry_at: Option<u64>,
-    /// Where the two words stand whose bits are features of the processor.
+    /// Addresses of the CPU feature words (`AT_HWCAP` and `AT_HWCAP2`).
     pub(crate) hwcaps_at: [Option<u64>; 2],
-    /// Behind its last entry.
+    /// Address just past the last entry.
     pub(crate) end: u64,
 }
 
-/// Reads it, given a way to read a word of memory.
+/// Parses the auxiliary vector, using `memory` to read each word of the stack.
 pub(crate) fn read(stack_pointer: u64, mut memory: impl FnMut(u64) -> Option<u64>) -> Option<Auxv> {
     let arguments = memory(stack_pointer)?;
     if arguments > MOST_WORDS {
@@ -60,8 +59,8 @@ pub(crate) fn read(stack_pointer: u64, mut memory: impl FnMut(u64) -> Option<u64
     None
 }
 
-/// A first stack with more arguments behind the program's name: where it begins, and what stands
-/// from there on, up to the beginning of the old one.
+/// Builds an initial stack with extra arguments after `argv[0]`. Returns the new stack pointer and
+/// the bytes to write there, which fit below the old stack pointer.
 pub(crate) fn with_arguments(
     stack_pointer: u64,
     added: &[&str],
@@ -76,7 +75,7 @@ pub(crate) fn with_arguments(
         .collect();
     let count = words.len() + added.len();
     let room = text.len().next_multiple_of(8) + 8 * count;
-    // Aligned as the kernel does it.
+    // Align to 16 bytes, as the kernel does.
     let begin = stack_pointer.checked_sub(room as u64)? & !15;
     let mut at = begin + 8 * count as u64;
     let pointers = added.iter().map(|argument| {

@@ -3,7 +3,7 @@
 use crate::arch::page::{REDIRECT_BYTES, VDSO_PREFIX};
 use crate::arch::{CODE_ALIGNMENT, SYSCALL};
 
-/// A function of it that would answer without a system call.
+/// A vDSO function that can return without making a system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Function {
     ClockGettime,
@@ -28,14 +28,14 @@ impl Function {
     }
 }
 
-/// What a vDSO holds.
+/// Offsets of the relevant functions and of a system call instruction in a vDSO.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Vdso {
     functions: Vec<(Function, u64)>,
     syscall_at: Option<u64>,
 }
 
-/// Kinds of segments and of dynamic entries, by the ELF specification.
+/// Segment types, segment flags and dynamic tags from the ELF specification.
 const SEGMENT_LOAD: u32 = 1;
 const SEGMENT_DYNAMIC: u32 = 2;
 const EXECUTABLE: u32 = 1;
@@ -45,11 +45,11 @@ const DYNAMIC_SYMBOLS: u64 = 6;
 
 const SEGMENT_BYTES: usize = 56;
 const SYMBOL_BYTES: usize = 24;
-/// What is written over a function.
+/// Size of the jump that overwrites the start of a function.
 const REDIRECT: u64 = REDIRECT_BYTES as u64;
 
 impl Vdso {
-    /// Reads the image as it stands in memory. `None` when it is not understood.
+    /// Parses the in-memory ELF image. Returns `None` if it is malformed or unsupported.
     pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
         let image = Image(bytes);
         if bytes.get(..5)? != b"\x7fELF\x02" {
@@ -77,7 +77,7 @@ impl Vdso {
             }
         }
         let functions = image.functions(dynamic_at?)?;
-        // Not one that will be overwritten.
+        // Skip instructions that a redirect will overwrite.
         let stays = |at: &u64| {
             functions
                 .iter()
@@ -90,18 +90,18 @@ impl Vdso {
         })
     }
 
-    /// Its functions that answer themselves, and how far into the image they stand.
+    /// Returns the functions to redirect and their offsets in the image.
     pub(crate) fn functions(&self) -> impl Iterator<Item = (Function, u64)> {
         self.functions.iter().copied()
     }
 
-    /// How far into the image an instruction stands that makes a call.
+    /// Returns the offset of a system call instruction in the image.
     pub(crate) fn syscall_offset(&self) -> Option<u64> {
         self.syscall_at
     }
 }
 
-/// Bytes that may be cut short or wrong anywhere.
+/// Bounds-checked access to an ELF image that may be truncated or corrupt.
 struct Image<'a>(&'a [u8]);
 
 impl Image<'_> {
@@ -121,7 +121,7 @@ impl Image<'_> {
         let (symbols, strings) = (symbols?, strings?);
         let count = match hash {
             Some(hash) => self.u32(hash.checked_add(4)?)? as usize,
-            // Without a hash table: the strings follow the symbols.
+            // Without a hash table, assume that the string table follows the symbol table.
             None => strings.checked_sub(symbols)? / SYMBOL_BYTES,
         };
         let most = self.0.len() / SYMBOL_BYTES;
@@ -163,7 +163,7 @@ mod tests {
     use proptest::prelude::*;
     use std::os::unix::fs::FileExt;
 
-    /// The vDSO of this process.
+    /// Returns the vDSO of this process.
     fn own() -> Vec<u8> {
         let maps = std::fs::read_to_string("/proc/self/maps").expect("maps");
         let line = maps

@@ -1,39 +1,39 @@
-//! What clocks show: the world's time, a process's own, and how a node's clocks are off.
+//! Virtual clocks: converts between the world's time and a node's skewed clock readings.
 
 use crate::command::{Skew, TimeNs};
 
-/// What a wall clock shows when a world begins: 2024-01-01, in nanoseconds since 1970.
+/// Wall-clock time at the start of a world: 2024-01-01, in nanoseconds since the Unix epoch.
 pub(crate) const WALL_NS: u64 = 1_704_067_200_000_000_000;
 
-/// What a monotonic clock shows then: as if the machine had been on for a while.
+/// Initial value of the monotonic clock, as if the machine had been up for a while.
 pub(crate) const MONOTONIC_NS: u64 = 1_000_000_000_000;
 
-/// What reading a clock takes.
+/// Virtual time charged for one clock read.
 pub(crate) const READ_NS: TimeNs = 1_000;
 
-/// A clock that is there no more.
+/// ID of `CLOCK_SGI_CYCLE`, which Linux no longer supports.
 const SGI_CYCLE: i32 = 10;
 
 const MILLION: i128 = 1_000_000;
 
-/// Which time a clock id names.
+/// The kind of clock that a clock ID refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// Time of day.
     Wall,
-    /// Time since something.
+    /// Time since an arbitrary starting point.
     Monotonic,
-    /// Processor time of a process or thread.
+    /// CPU time of a process or thread.
     Cpu,
 }
 
 impl Kind {
-    /// Whether there is such a clock; one that is not known by name is another process's.
+    /// Returns whether `id` is a valid clock ID. Negative IDs are treated as CPU-time clocks.
     pub(crate) fn exists(id: i32) -> bool {
         id < 0 || id <= libc::CLOCK_TAI && id != SGI_CYCLE
     }
 
-    /// What `clock_gettime` means by this number.
+    /// Classifies a `clock_gettime` clock ID.
     pub(crate) fn of(id: i32) -> Self {
         match id {
             libc::CLOCK_REALTIME
@@ -47,15 +47,15 @@ impl Kind {
     }
 }
 
-/// How a node's clocks go, compared with the world's.
+/// A node's clocks, expressed relative to the world's time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct NodeClock {
     skew: Skew,
-    /// By how much its clocks drifted before: a process may still be a little behind.
+    /// Drift before `since_ns`, kept because a process's local time may still lag behind that.
     former_drift_ppm: i64,
-    /// Since when this skew holds.
+    /// World time at which the current skew took effect.
     since_ns: TimeNs,
-    /// What the monotonic clock showed then.
+    /// Monotonic clock reading at `since_ns`.
     shown_ns: u64,
     /// Permanent offset of the wall clock, which the end of a skew does not remove.
     offset_ns: u64,
@@ -79,8 +79,8 @@ impl NodeClock {
         }
     }
 
-    /// Goes otherwise from now on. Only the wall clock jumps: somebody sets it right, but for the
-    /// new offset. The monotonic clock keeps what it gained or lost by drift.
+    /// Applies `skew` from `now_ns` on. Only the wall clock jumps: it is reset to the correct time
+    /// plus the new offset. The monotonic clock keeps its accumulated drift.
     pub(crate) fn set(&mut self, skew: Skew, now_ns: TimeNs) {
         *self = Self {
             skew,
@@ -91,24 +91,24 @@ impl NodeClock {
         };
     }
 
-    /// What the monotonic clock shows at this time.
+    /// Returns the monotonic clock reading at world time `at_ns`.
     pub(crate) fn monotonic_ns(&self, at_ns: TimeNs) -> u64 {
         clamp(i128::from(self.shown_ns) + self.passed(at_ns))
     }
 
-    /// What the wall clock shows at this time.
+    /// Returns the wall clock reading at world time `at_ns`.
     pub(crate) fn wall_ns(&self, at_ns: TimeNs) -> u64 {
         clamp(self.wall_base() + self.passed(at_ns))
     }
 
-    /// What the wall clock showed when this skew began.
+    /// Returns the wall clock reading at the start of the current skew.
     fn wall_base(&self) -> i128 {
         i128::from(WALL_NS + self.offset_ns)
             + i128::from(self.since_ns)
             + i128::from(self.skew.offset_ns)
     }
 
-    /// How much its clocks advanced since this skew began.
+    /// Returns the time elapsed on the node's clocks since the start of the current skew.
     fn passed(&self, at_ns: TimeNs) -> i128 {
         let passed = i128::from(at_ns) - i128::from(self.since_ns);
         let drift_ppm = if passed < 0 {
@@ -119,7 +119,7 @@ impl NodeClock {
         passed * (MILLION + i128::from(drift_ppm)) / MILLION
     }
 
-    /// When the clock will show this, in the world's time.
+    /// Returns the world time at which the given clock reads `shown_ns`.
     pub(crate) fn when_shown_ns(&self, kind: Kind, shown_ns: u64) -> TimeNs {
         let base = match kind {
             Kind::Wall => self.wall_base(),
@@ -129,14 +129,14 @@ impl NodeClock {
         clamp(i128::from(self.since_ns) + self.real(to_go))
     }
 
-    /// How long something takes that lasts so long by the node's clock.
+    /// Converts a duration on the node's clock to a duration in world time.
     pub(crate) fn lasting_ns(&self, shown_ns: u64) -> TimeNs {
         clamp(self.real(i128::from(shown_ns)))
     }
 
     fn real(&self, shown: i128) -> i128 {
         let rate = MILLION + i128::from(self.skew.drift_ppm);
-        // Rounded up, so that the clock shows at least what was waited for.
+        // Round up, so that a wait never ends before its deadline on the node's clock.
         (shown * MILLION + (rate - 1) * i128::from(shown > 0)) / rate
     }
 }

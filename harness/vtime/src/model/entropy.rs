@@ -1,18 +1,18 @@
-//! What programs take for chance: a stream of bytes for each process.
+//! Deterministic entropy: one seeded byte stream per process.
 //!
-//! The kernel's is the only source that programs have (`getrandom`, `/dev/urandom`, `AT_RANDOM`;
-//! hash seeds and session ids come from it), so that these streams decide all their chance. Each
-//! process has one of its own: a byte more in one shifts nothing in another.
+//! The streams replace the kernel's sources of randomness (`getrandom`, `/dev/urandom`,
+//! `AT_RANDOM`), from which programs derive values such as hash seeds and session IDs. The streams
+//! are independent, so reading an extra byte in one process does not affect another.
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// The stream of one process.
+/// The random byte stream of one process.
 #[derive(Debug)]
 pub(crate) struct Entropy(ChaCha8Rng);
 
 impl Entropy {
-    /// The stream of the node's process number `process` in its start number `start`.
+    /// Creates the stream for a process, keyed by seed, node, start count and process number.
     pub(crate) fn new(seed: u64, node: usize, start: u32, process: u32) -> Self {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());
@@ -40,7 +40,7 @@ mod tests {
         bytes
     }
 
-    /// A change of these bytes changes what every recorded seed means.
+    /// Changing these bytes would break the replay of every recorded seed.
     #[test]
     fn the_first_bytes_are_those_of_every_release() {
         let expected = [

@@ -1,28 +1,27 @@
-//! What programs see of files that came into being or changed during a run: numbers and times of
-//! the world instead of the machine's.
+//! Deterministic inode numbers and timestamps for files created or modified during a run.
 //!
-//! Nobody tells when a file is written. Its time is the node's when a program first sees that it
-//! has changed.
+//! The tracer is not notified of file writes. A change is timestamped with the node's time at which
+//! a program first observes it.
 
 use std::collections::BTreeMap;
 
 use crate::command::TimeNs;
 
-/// Numbers of files begin here: above what small file systems have.
+/// First virtual inode number, chosen to exceed the inode numbers of small file systems.
 const FIRST_NUMBER: u64 = 10_000_000;
 
-/// A file as the machine knows it; times in nanoseconds since 1970.
+/// File metadata on the host. Times are in nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Real {
     pub(crate) device: u64,
     pub(crate) number: u64,
-    /// Tells a file from one that was removed and had the same number.
+    /// Creation time, which distinguishes the file from a deleted one with the same inode number.
     pub(crate) born_ns: i128,
     pub(crate) size: u64,
     pub(crate) written_ns: i128,
 }
 
-/// A file as programs see it.
+/// File metadata as reported to programs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Shown {
     pub(crate) number: u64,
@@ -37,15 +36,15 @@ struct Known {
     shown: Shown,
 }
 
-/// The files of a node.
+/// The files that a node has observed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Files {
     known: BTreeMap<(u64, u64, i128), Known>,
 }
 
 impl Files {
-    /// What a program sees now of a file that changed since the run began at `begun_ns`, by the
-    /// machine's clock. Times that a program set itself are older than that, and stay.
+    /// Returns the virtual metadata of a file that changed after the run started at real time
+    /// `begun_ns`. An older modification time was set explicitly by a program and is preserved.
     pub(crate) fn show(&mut self, real: Real, begun_ns: i128, now_ns: TimeNs) -> Shown {
         let (now_ns, next) = (i128::from(now_ns), FIRST_NUMBER + self.known.len() as u64);
         let is_set = real.written_ns < begun_ns;

@@ -1,40 +1,40 @@
-//! Who waits at which futex, and who is woken: man 2 futex without priorities.
+//! Futex wait queues, as in futex(2) but without priorities.
 //!
-//! Each waiter holds a ticket, and the tickets of a queue rise: first in, first out, and whoever
-//! leaves by a timeout is found at once, also where it was moved to.
+//! Each waiter gets an increasing ticket number. This keeps the queues FIFO, and lets a waiter that
+//! times out be removed without a linear search, even after a requeue.
 
 use std::collections::BTreeMap;
 
-/// What a futex is known by.
+/// The identity of a futex.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Key {
-    /// An address of one process.
+    /// A futex in the private memory of one process.
     Private {
-        /// Whose memory it is.
+        /// The process that owns the memory.
         process: u32,
-        /// Where the word stands.
+        /// The address of the futex word.
         address: u64,
     },
-    /// A place in a file or in memory that processes share.
+    /// A futex in a mapped file or in shared memory.
     Shared {
         /// The device that holds the file.
         device: u64,
-        /// The file.
+        /// The file's inode number.
         inode: u64,
-        /// Where the word stands in it.
+        /// The byte offset of the futex word in the file.
         offset: u64,
     },
 }
 
-/// A waiter: the thread, and the bits by which it can be woken.
+/// A waiting thread and its wake-up bitset.
 type Waiter<T> = (T, u32);
 
-/// All queues of waiters.
+/// The wait queues of all futexes.
 #[derive(Debug)]
 pub(crate) struct Futexes<T> {
-    /// By ticket; no queue is empty.
+    /// The waiters on each futex, ordered by ticket. Empty queues are removed.
     queues: BTreeMap<Key, BTreeMap<u64, Waiter<T>>>,
-    /// Where each waiter stands.
+    /// The futex and ticket of each waiter.
     places: BTreeMap<T, (Key, u64)>,
     next_ticket: u64,
 }
@@ -49,17 +49,17 @@ impl<T> Default for Futexes<T> {
     }
 }
 
-/// What `FUTEX_REQUEUE` did.
+/// The result of `FUTEX_REQUEUE`.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Requeued<T> {
-    /// Who was woken, in order.
+    /// The threads that were woken, in order.
     pub(crate) woken: Vec<T>,
-    /// How many were moved.
+    /// The number of waiters that were requeued.
     pub(crate) moved: u32,
 }
 
 impl<T: Copy + Ord> Futexes<T> {
-    /// The thread waits, last in its queue, for a wake-up with one of these bits.
+    /// Appends `thread` to the queue of `key`, to wait for a wake-up that matches any of `bits`.
     pub(crate) fn wait(&mut self, key: Key, thread: T, bits: u32) {
         self.cancel(thread);
         let ticket = self.next_ticket;
@@ -69,7 +69,7 @@ impl<T: Copy + Ord> Futexes<T> {
         queue.insert(ticket, (thread, bits));
     }
 
-    /// Wakes at most `count` of those who wait with one of these bits, the earliest first.
+    /// Wakes up to `count` waiters whose bitset intersects `bits`, in FIFO order.
     pub(crate) fn wake(&mut self, key: Key, count: u32, bits: u32) -> Vec<T> {
         let woken: Vec<T> = self
             .queues
@@ -86,8 +86,8 @@ impl<T: Copy + Ord> Futexes<T> {
         woken
     }
 
-    /// Wakes at most `wake`, then moves at most `shift` to the end of another queue. Bits count
-    /// only there.
+    /// Wakes up to `wake` waiters on `from`, then moves up to `shift` more to the back of the queue
+    /// of `to`. Bitsets are ignored here, but requeued waiters keep theirs.
     pub(crate) fn requeue(&mut self, from: Key, to: Key, wake: u32, shift: u32) -> Requeued<T> {
         let woken = self.wake(from, wake, u32::MAX);
         let queue = self.queues.get(&from);
@@ -98,7 +98,7 @@ impl<T: Copy + Ord> Futexes<T> {
             .copied()
             .collect();
         let moved = u32::try_from(movers.len()).unwrap_or(u32::MAX);
-        // Who is moved to where it stands keeps its place, as in the kernel.
+        // As in the kernel, requeueing to the same futex does not change the order.
         if from != to {
             for (thread, bits) in movers {
                 self.wait(to, thread, bits);
@@ -107,7 +107,7 @@ impl<T: Copy + Ord> Futexes<T> {
         Requeued { woken, moved }
     }
 
-    /// The thread waits no longer. False when it did not wait.
+    /// Removes `thread` from its queue. Returns `false` if it was not waiting.
     pub(crate) fn cancel(&mut self, thread: T) -> bool {
         let Some((key, ticket)) = self.places.remove(&thread) else {
             return false;
@@ -121,7 +121,7 @@ impl<T: Copy + Ord> Futexes<T> {
         true
     }
 
-    /// The memory of a process is gone, and with it whoever waits there.
+    /// Removes all waiters on the private futexes of a process whose address space is gone.
     pub(crate) fn forget_process(&mut self, process: u32) {
         let place = |address| Key::Private { process, address };
         let gone: Vec<T> = self
@@ -136,8 +136,8 @@ impl<T: Copy + Ord> Futexes<T> {
     }
 }
 
-/// The last argument of `FUTEX_WAKE_OP`: a change of the second futex, and a comparison with what
-/// stood there.
+/// The decoded last argument of `FUTEX_WAKE_OP`: an operation on the second futex, and a comparison
+/// with its old value.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct WakeOp {
     operation: u32,
@@ -146,11 +146,11 @@ pub(crate) struct WakeOp {
     compared: i32,
 }
 
-/// Instead of the argument, the bit with its number.
+/// The flag that selects `1 << oparg` as the operand instead of `oparg`.
 const SHIFT: u32 = libc::FUTEX_OP_OPARG_SHIFT.cast_unsigned();
 
 impl WakeOp {
-    /// `None` when there is no such operation or comparison.
+    /// Decodes the argument. Returns `None` if the operation or the comparison is unknown.
     pub(crate) fn decode(encoded: u32) -> Option<Self> {
         let field = |at: u32, bits: u32| encoded >> at & ((1 << bits) - 1);
         let (operation, comparison) = (field(28, 4), field(24, 4));
@@ -170,7 +170,7 @@ impl WakeOp {
         })
     }
 
-    /// What stands in the second futex afterwards.
+    /// Returns the new value of the second futex.
     pub(crate) fn apply(&self, old: u32) -> u32 {
         match self.operation.cast_signed() {
             libc::FUTEX_OP_SET => self.argument,
@@ -181,7 +181,7 @@ impl WakeOp {
         }
     }
 
-    /// Whether waiters of the second futex are woken too.
+    /// Returns whether waiters on the second futex are also woken, given its old value.
     pub(crate) fn wakes_second(&self, old: u32) -> bool {
         let old = old.cast_signed();
         match self.comparison.cast_signed() {
@@ -195,7 +195,7 @@ impl WakeOp {
     }
 }
 
-/// A number of twelve bits.
+/// Sign-extends a 12-bit field.
 fn signed(field: u32) -> i32 {
     (field << 20).cast_signed() >> 20
 }

@@ -1,26 +1,27 @@
-//! The ids of processes and threads that programs see.
+//! Virtual process and thread IDs.
 //!
-//! Real ones differ from run to run, and programs mix them into what they take for chance. Each
-//! node has a range of its own, so that what one node does never shifts the ids of another.
+//! Real IDs differ between runs, and programs use them to seed random number generators. Each node
+//! has its own range, so one node's activity does not shift the IDs of another.
 
 use std::collections::BTreeMap;
 
-/// A node's range: that of node 0 begins here, and has this length.
+/// The size of each node's ID range, and also the first ID of node 0.
 const RANGE: i32 = 10_000;
 
-/// Which id stands for which real one.
+/// The mapping between virtual and real IDs.
 #[derive(Debug)]
 pub(crate) struct Ids {
-    /// For each node the id that is tried next; at the end, one for all nodes that are full.
+    /// The next candidate ID for each node. The last entry serves nodes whose range is full.
     next: Vec<i32>,
     to_real: BTreeMap<i32, i32>,
     to_virtual: BTreeMap<i32, i32>,
-    /// By real id: the node, and the id in its pid namespace, which its system calls take.
+    /// Maps a real ID to its node and to the ID in that node's PID namespace, which is the one that
+    /// the node's system calls take.
     inner: BTreeMap<i32, (usize, i32)>,
 }
 
 impl Ids {
-    /// For so many nodes.
+    /// Creates an empty mapping for `nodes` nodes.
     pub(crate) fn new(nodes: usize) -> Self {
         Self {
             next: (0..=nodes).map(first_of).collect(),
@@ -30,8 +31,8 @@ impl Ids {
         }
     }
 
-    /// The node's next id that nobody has. A range that is used up begins again; one in which all
-    /// are taken is left for ids above all ranges.
+    /// Returns the node's next unused ID, wrapping around at the end of its range. If the range is
+    /// full, returns an ID above all ranges.
     pub(crate) fn next(&mut self, node: usize) -> i32 {
         let (first, end) = (first_of(node), first_of(node + 1));
         for _ in first..end {
@@ -49,36 +50,36 @@ impl Ids {
         self.next[above] - 1
     }
 
-    /// From now on this id stands for this real one.
+    /// Maps the virtual ID `shown` to `real`, replacing any previous mapping of `real`.
     pub(crate) fn bind(&mut self, shown: i32, real: i32) {
         self.release(real);
         self.to_real.insert(shown, real);
         self.to_virtual.insert(real, shown);
     }
 
-    /// Says whose a real id is, and what it is in the pid namespace of that node.
+    /// Records the node that owns a real ID, and the corresponding ID in its PID namespace.
     pub(crate) fn place(&mut self, real: i32, node: usize, inner: i32) {
         self.inner.insert(real, (node, inner));
     }
 
-    /// The id for a system call of the node that a real one belongs to.
+    /// Translates a real ID into its node's PID namespace. Unknown IDs are returned unchanged.
     pub(crate) fn inner(&self, real: i32) -> i32 {
         self.inner.get(&real).map_or(real, |(_, inner)| *inner)
     }
 
-    /// The real id that a node means; it cannot mean those of other nodes.
+    /// Returns the real ID for a virtual ID, or `None` if the ID does not belong to `node`.
     pub(crate) fn meant_by(&self, node: usize, shown: i32) -> Option<i32> {
         let real = self.to_real(shown)?;
         (self.inner.get(&real)?.0 == node).then_some(real)
     }
 
-    /// The virtual id for an id in the pid namespace of a node.
+    /// Returns the virtual ID for an ID in the PID namespace of `node`.
     pub(crate) fn told_to(&self, node: usize, inner: i32) -> Option<i32> {
         let (real, _) = self.inner.iter().find(|(_, own)| **own == (node, inner))?;
         self.to_virtual(*real)
     }
 
-    /// A real id is gone.
+    /// Removes all mappings of a real ID.
     pub(crate) fn release(&mut self, real: i32) {
         self.inner.remove(&real);
         if let Some(shown) = self.to_virtual.remove(&real) {
@@ -86,12 +87,12 @@ impl Ids {
         }
     }
 
-    /// The real id that a program means.
+    /// Returns the real ID for a virtual ID.
     pub(crate) fn to_real(&self, shown: i32) -> Option<i32> {
         self.to_real.get(&shown).copied()
     }
 
-    /// The id that programs see.
+    /// Returns the virtual ID for a real ID.
     pub(crate) fn to_virtual(&self, real: i32) -> Option<i32> {
         self.to_virtual.get(&real).copied()
     }
@@ -171,7 +172,7 @@ mod tests {
         fn nobody_gets_an_id_that_another_has(acts in prop::collection::vec(0usize..4, 0..200)) {
             let mut ids = Ids::new(3);
             let mut live = BTreeSet::new();
-            // Ranges soon at their end, so that they begin again.
+            // Start near the end of each range to exercise wraparound.
             (0..3).for_each(|node| ids.next[node] = first_of(node + 1) - 5);
             for (real, act) in (1..).zip(acts) {
                 if act < 3 {

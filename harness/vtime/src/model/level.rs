@@ -1,21 +1,21 @@
-//! How far a run can be trusted to repeat, and why not further.
+//! The determinism level of a run, and the diagnostics that explain it.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// How exactly a run repeats. The greater, the better.
+/// The degree of determinism of a run, ordered from least to most deterministic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
-    /// The machine's clock; nothing repeats.
+    /// The run uses real time and is not reproducible.
     Real,
-    /// Time is simulated and the schedule seeded, but something is known that may differ.
+    /// Time is simulated and scheduling is seeded, but nondeterminism may remain.
     Virtual,
-    /// The same seed gives the same bytes.
+    /// The same seed reproduces the run byte for byte.
     Exact,
 }
 
 impl Level {
-    /// The word that people and documents use.
+    /// Returns the name used in reports and documentation.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -32,37 +32,37 @@ impl fmt::Display for Level {
     }
 }
 
-/// Something that a program did or the machine refused, worth telling once.
+/// A deduplicated diagnostic about a program's behavior or a limitation of the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Remark {
-    /// The node; `None` when it concerns all of them.
+    /// The affected node, or `None` if the diagnostic applies to all nodes.
     pub node: Option<usize>,
-    /// What, in a sentence without a full stop.
+    /// The message, as a sentence without a trailing period.
     pub what: String,
-    /// How often.
+    /// The number of occurrences.
     pub count: u64,
-    /// Whether the run may repeat differently because of it.
+    /// Whether this is a possible source of nondeterminism.
     pub lowers: bool,
 }
 
-/// Counts remarks, each kept once for a node.
+/// A collection of diagnostics, deduplicated and counted by node and message.
 #[derive(Debug, Clone, Default)]
 pub struct Ledger {
     remarks: BTreeMap<(Option<usize>, String), (u64, bool)>,
 }
 
 impl Ledger {
-    /// Something that may make the run repeat differently.
+    /// Records a possible source of nondeterminism.
     pub fn lowers(&mut self, node: Option<usize>, what: impl Into<String>) {
         self.add(node, what.into(), true);
     }
 
-    /// Something to know that changes nothing.
+    /// Records a diagnostic that does not affect the determinism level.
     pub fn note(&mut self, node: Option<usize>, what: impl Into<String>) {
         self.add(node, what.into(), false);
     }
 
-    /// [`Level::Exact`] unless a remark lowers it.
+    /// Returns [`Level::Exact`], or `Level::Virtual` if any nondeterminism was recorded.
     #[must_use]
     pub fn level(&self) -> Level {
         if self.remarks.values().any(|&(_, lowers)| lowers) {
@@ -72,7 +72,7 @@ impl Ledger {
         }
     }
 
-    /// All remarks, by node and text.
+    /// Returns all diagnostics, sorted by node and message.
     pub fn remarks(&self) -> impl Iterator<Item = Remark> + '_ {
         self.remarks
             .iter()

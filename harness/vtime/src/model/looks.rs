@@ -1,9 +1,9 @@
-//! What looks cost that find nothing: a program that only looks must see time pass.
+//! Charges virtual time for empty polls, so that busy-waiting advances the clock.
 //!
-//! Each takes a microsecond, and twice as long after every eight in a row, up to 128 µs. A program
-//! that polls has few of them in a second then; one that works, and gives way or looks around
-//! a thousand times in between, loses an eighth of a second. The clock page does the same sums: see
-//! `page.S` in `arch`.
+//! An empty poll costs 1 µs. The cost doubles after every eight consecutive empty polls, up to 128
+//! µs. This limits the number of polls that a busy-waiting program makes per virtual second, while
+//! a program that yields or polls 1,000 times during real work loses only about 1/8 s. The clock
+//! page implements the same calculation: see `page.S` in `arch`.
 
 use std::collections::BTreeSet;
 
@@ -12,24 +12,24 @@ use crate::command::TimeNs;
 
 const MOST_DOUBLINGS: u32 = 7;
 
-/// Paths that are remembered for each process; one more, and all earlier ones are forgotten.
+/// The maximum number of paths tracked per process. Adding one more clears the set.
 const MOST_FILES: usize = 64;
 
-/// The looks of a process since it found something.
+/// The polling state of a process since its last successful poll.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Looks {
     in_vain: u32,
-    /// Files that it has looked at since.
+    /// The paths checked since the last successful poll.
     files: BTreeSet<Vec<u8>>,
 }
 
 impl Looks {
-    /// How many were in vain, one after the other.
+    /// Returns the number of consecutive empty polls.
     pub(crate) fn in_vain(&self) -> u32 {
         self.in_vain
     }
 
-    /// The clock page has counted on; fewer than before mean that something was found.
+    /// Adopts the count from the clock page. A lower count means that a poll has succeeded.
     pub(crate) fn continue_from(&mut self, in_vain: u32) {
         if in_vain < self.in_vain {
             self.files.clear();
@@ -37,19 +37,19 @@ impl Looks {
         self.in_vain = in_vain;
     }
 
-    /// One that found something.
+    /// Records a successful poll, which resets the cost.
     pub(crate) fn found(&mut self) {
         self.continue_from(0);
     }
 
-    /// One in vain; how long it takes.
+    /// Records an empty poll and returns its cost in nanoseconds.
     pub(crate) fn price_ns(&mut self) -> TimeNs {
         let doublings = (self.in_vain / 8).min(MOST_DOUBLINGS);
         self.in_vain = self.in_vain.saturating_add(1);
         READ_NS << doublings
     }
 
-    /// Whether a look at this file is one more of the same.
+    /// Records a check of `file`, and returns whether it repeats a recent check.
     pub(crate) fn repeats(&mut self, file: &[u8]) -> bool {
         if self.files.contains(file) {
             return true;

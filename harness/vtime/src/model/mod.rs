@@ -1,4 +1,4 @@
-//! What is decided, as pure state machines: no processes, no clock, no I/O.
+//! The tracer's decision logic, as pure state machines without processes, real time or I/O.
 
 pub(crate) mod clock;
 pub(crate) mod entropy;

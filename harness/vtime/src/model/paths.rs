@@ -1,42 +1,42 @@
-//! Which files show the machine's state, and what programs see instead.
+//! Deterministic stubs for the files in `/proc` and `/sys` that expose host state.
 //!
-//! Load, memory in use, processor time and real ids differ from run to run; programs size pools by
-//! them, or mix them into what they take for chance.
+//! Load, memory usage, CPU time and real IDs differ between runs. Programs use them to size pools
+//! and to seed random number generators.
 
 pub(crate) mod contents;
 pub(crate) mod outside;
 #[cfg(test)]
 mod tests;
 
-/// What a stand-in tells of who opens it.
+/// The virtual state that a stub reports to the thread that opens it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Shown {
-    /// How many processors programs see.
+    /// The number of CPUs visible to programs.
     pub(crate) cpus: u32,
-    /// What the monotonic clock shows.
+    /// The monotonic clock, in nanoseconds.
     pub(crate) monotonic_ns: u64,
-    /// The process, as programs see it.
+    /// The virtual process ID.
     pub(crate) process: i32,
-    /// Its parent.
+    /// The virtual ID of the parent process.
     pub(crate) parent: i32,
-    /// The thread.
+    /// The virtual thread ID.
     pub(crate) thread: i32,
 }
 
-/// What is opened instead of a path.
+/// The replacement for a path that a tracee opens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum StandIn {
-    /// Nothing else.
+    /// The original path, unchanged.
     Keep,
     /// A file with this content.
     Content(Vec<u8>),
-    /// A file with a new UUID.
+    /// A file that contains a fresh UUID.
     Uuid,
-    /// This path.
+    /// A different path.
     Path(Vec<u8>),
 }
 
-/// What is opened instead of `path`; `to_real` tells the real id behind one that programs see.
+/// Returns the replacement for `path`. `to_real` translates a virtual ID to a real one.
 pub(crate) fn stand_in(
     path: &[u8],
     shown: &Shown,
@@ -48,7 +48,7 @@ pub(crate) fn stand_in(
     let parts: Vec<&str> = text.split('/').filter(|part| !part.is_empty()).collect();
     let content = match &parts[..] {
         ["proc", "sys", "kernel", "random", "uuid"] => return StandIn::Uuid,
-        // Java writes it, which a sandbox refuses.
+        // The JVM writes to this file, which fails in a sandbox.
         ["proc", "self", "coredump_filter"] => return StandIn::Path(b"/dev/null".to_vec()),
         ["proc", "sys", rest @ ..] => contents::of_kernel(rest),
         ["proc", "pressure", _] => Some(contents::PRESSURE.to_owned()),
@@ -63,7 +63,7 @@ pub(crate) fn stand_in(
     content.map_or(StandIn::Keep, |text| StandIn::Content(text.into_bytes()))
 }
 
-/// A path below the directory of a process or of one of its threads.
+/// Returns the replacement for a path under `/proc/PID` or `/proc/PID/task/TID`.
 fn of_process(parts: &[&str], shown: &Shown, to_real: impl Fn(i32) -> Option<i32>) -> StandIn {
     let Some((who, rest)) = parts.split_first() else {
         return StandIn::Keep;

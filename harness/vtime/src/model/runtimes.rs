@@ -3,11 +3,11 @@
 
 use std::path::Path;
 
-/// For a Java runtime: no file in a fixed place that other runs see and lock, and no thread that
-/// keeps it up to date; only the compiler that costs little.
+/// JVM options. The first disables the performance data file, which other runs can see and lock,
+/// and the thread that updates it. The second limits JIT compilation to the cheap C1 compiler.
 const JAVA: &[&str] = &["-XX:-UsePerfData", "-XX:TieredStopAtLevel=1"];
 
-/// Arguments that come before all others of this program. Later ones, which are the user's, win.
+/// Returns the arguments to prepend for `program`. The user's come later and take precedence.
 pub(crate) fn arguments(program: &Path) -> &'static [&'static str] {
     if program.file_name().is_some_and(|name| name == "java") {
         JAVA

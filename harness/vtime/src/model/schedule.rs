@@ -1,4 +1,4 @@
-//! Which thread runs next.
+//! The scheduler, which picks the next thread to run.
 
 use std::collections::VecDeque;
 
@@ -8,10 +8,10 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::command::Schedule as Policy;
 
-/// So many calls may a thread make in a row while others could run.
+/// The maximum number of consecutive system calls by one thread while others are runnable.
 pub(crate) const FAIR_CALLS: u32 = 200;
 
-/// Threads that can run, and who of them is next.
+/// The run queue and its scheduling policy.
 #[derive(Debug)]
 pub(crate) struct Schedule<T> {
     ready: VecDeque<T>,
@@ -34,17 +34,17 @@ impl<T: Copy + PartialEq> Schedule<T> {
         }
     }
 
-    /// A thread can run.
+    /// Appends a runnable thread to the run queue.
     pub(crate) fn add(&mut self, thread: T) {
         self.ready.push_back(thread);
     }
 
-    /// A thread is gone.
+    /// Removes a thread from the run queue.
     pub(crate) fn remove(&mut self, thread: T) {
         self.ready.retain(|t| *t != thread);
     }
 
-    /// Takes the next thread out, among those that may run now.
+    /// Dequeues the next thread among those that satisfy `may_run`, and starts a new time slice.
     pub(crate) fn pick(&mut self, may_run: impl Fn(T) -> bool) -> Option<T> {
         self.calls_in_a_row = 0;
         let index = match self.policy {
@@ -59,13 +59,13 @@ impl<T: Copy + PartialEq> Schedule<T> {
         self.ready.remove(index)
     }
 
-    /// Whether another thread, for which this holds, could run.
+    /// Returns whether any queued thread satisfies `holds`.
     pub(crate) fn any(&self, holds: impl Fn(T) -> bool) -> bool {
         self.ready.iter().any(|t| holds(*t))
     }
 
-    /// Whether the thread that runs shall give way to others after this call; after how many in a
-    /// row, if so.
+    /// Counts a system call by the running thread. If the thread should yield after this call,
+    /// returns the number of calls in its time slice.
     pub(crate) fn gives_way(&mut self) -> Option<u32> {
         self.calls_in_a_row += 1;
         let gives_way = match self.policy {

@@ -1,23 +1,23 @@
-//! What signals do, by man 7 signal: to whom one goes, and to a wait that it meets.
+//! Signal semantics from signal(7): the choice of target thread, and the effect on blocked calls.
 
-/// What a process does about a signal.
+/// The disposition of a signal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Action {
-    /// What the system does by itself.
+    /// The default action (`SIG_DFL`).
     Default,
-    /// Nothing.
+    /// The signal is ignored (`SIG_IGN`).
     Ignore,
-    /// It calls a function.
+    /// A signal handler runs.
     Handler {
-        /// Whether a call that was interrupted goes on afterwards (`SA_RESTART`).
+        /// Whether an interrupted system call is restarted (`SA_RESTART`).
         restart: bool,
     },
 }
 
-/// The highest number of a signal.
+/// The highest signal number.
 const MOST: usize = 64;
 
-/// What a process does about each signal.
+/// The signal dispositions of a process.
 #[derive(Debug, Clone)]
 pub(crate) struct Actions([Action; MOST]);
 
@@ -27,40 +27,40 @@ impl Default for Actions {
     }
 }
 
-/// How a thread waits.
+/// The kind of system call that a thread is blocked in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Waiting {
-    /// In a call that goes on after a handler with `SA_RESTART`: a read, a futex, a child.
+    /// A call that `SA_RESTART` restarts, such as a read, a futex wait or a wait for a child.
     Restartable,
-    /// In one that never does: a sleep, or a wait for descriptors with a time limit.
+    /// A call that is never restarted after a handler, such as a sleep or a poll with a timeout.
     Sleep,
 }
 
-/// What a signal does to a wait.
+/// The effect of a signal on a blocked system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// The wait goes on.
+    /// The thread stays blocked.
     None,
-    /// The signal is received, and the wait begins again if the thread survives that.
+    /// The signal is delivered, and the call is restarted if the thread survives.
     Restart,
-    /// The signal is received, and the call fails with `EINTR`.
+    /// The signal is delivered, and the call fails with `EINTR`.
     Interrupt,
 }
 
 impl Actions {
-    /// From now on this is done. `SIGKILL` and `SIGSTOP` stay as they are.
+    /// Sets the disposition of a signal. Has no effect for `SIGKILL` and `SIGSTOP`.
     pub(crate) fn set(&mut self, signal: i32, action: Action) {
         if let Some(known) = index(signal).filter(|_| !is_supreme(signal)) {
             self.0[known] = action;
         }
     }
 
-    /// What is done about a signal.
+    /// Returns the disposition of a signal.
     pub(crate) fn get(&self, signal: i32) -> Action {
         index(signal).map_or(Action::Default, |known| self.0[known])
     }
 
-    /// A new program has none of the old one's functions; what was ignored stays ignored.
+    /// Resets handled signals to the default action, as `execve` does. Ignored ones stay ignored.
     pub(crate) fn on_exec(&mut self) {
         for action in &mut self.0 {
             if let Action::Handler { .. } = action {
@@ -69,7 +69,7 @@ impl Actions {
         }
     }
 
-    /// What a signal does to a thread that waits and blocks these.
+    /// Returns the effect of a signal on a waiting thread whose signal mask is `blocked`.
     pub(crate) fn effect(&self, signal: i32, blocked: u64, waiting: Waiting) -> Effect {
         if index(signal).is_none() || is_blocked(signal, blocked) {
             return Effect::None;
@@ -77,7 +77,7 @@ impl Actions {
         match (self.get(signal), waiting) {
             (Action::Ignore, _) => Effect::None,
             (Action::Default, _) if is_ignored_by_default(signal) => Effect::None,
-            // It ends the process, or stops it for a while.
+            // The default action terminates or stops the process.
             (Action::Default, _) => Effect::Restart,
             (Action::Handler { restart: true }, Waiting::Restartable) => Effect::Restart,
             (Action::Handler { .. }, _) => Effect::Interrupt,
@@ -85,8 +85,9 @@ impl Actions {
     }
 }
 
-/// Who receives a signal that was sent to a process: its first thread if that does not block it,
-/// otherwise the earliest that does not; `None` when all do, and it stays pending.
+/// Picks the thread that receives a process-directed signal. Prefers the main thread, `first`, and
+/// then the earliest thread that does not block the signal. Returns `None` if all threads block it,
+/// in which case it stays pending.
 pub(crate) fn receiver<T: Copy + PartialEq>(
     signal: i32,
     first: T,
@@ -105,7 +106,7 @@ pub(crate) fn receiver<T: Copy + PartialEq>(
     earliest
 }
 
-/// A signal in a mask.
+/// Returns the bit for `signal` in a signal mask, or 0 if the number is invalid.
 pub(crate) fn bit(signal: i32) -> u64 {
     index(signal).map_or(0, |index| 1 << index)
 }
@@ -119,7 +120,7 @@ fn is_blocked(signal: i32, blocked: u64) -> bool {
     !is_supreme(signal) && index(signal).is_some_and(|bit| blocked >> bit & 1 == 1)
 }
 
-/// Nobody can block or ignore these.
+/// Returns whether the signal cannot be caught, blocked or ignored.
 fn is_supreme(signal: i32) -> bool {
     matches!(signal, libc::SIGKILL | libc::SIGSTOP)
 }

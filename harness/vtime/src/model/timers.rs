@@ -1,32 +1,32 @@
-//! When something happens by itself: one timer for each key, once or again and again.
+//! A queue of one-shot and periodic timers, with at most one timer per key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::command::TimeNs;
 
-/// A timer that is set.
+/// An armed timer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Timer {
-    /// When it expires.
+    /// The next expiration time, in nanoseconds.
     pub(crate) next_ns: TimeNs,
-    /// How long after that it expires again; 0: never.
+    /// The period in nanoseconds, or 0 for a one-shot timer.
     pub(crate) interval_ns: u64,
 }
 
-/// All timers that are set.
+/// The set of armed timers.
 #[derive(Debug)]
 pub(crate) struct Timers<K> {
     by_key: BTreeMap<K, Timer>,
-    /// The same timers, the next one first.
+    /// The same timers, ordered by expiration time.
     by_time: BTreeSet<(TimeNs, K)>,
 }
 
 /// A timer that has expired.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Expired<K> {
-    /// Which.
+    /// The timer's key.
     pub(crate) key: K,
-    /// How often, at least once.
+    /// The number of expirations, at least 1.
     pub(crate) times: u64,
 }
 
@@ -40,32 +40,32 @@ impl<K> Default for Timers<K> {
 }
 
 impl<K: Copy + Ord> Timers<K> {
-    /// Sets a timer, instead of what it was set to.
+    /// Arms a timer, replacing its previous setting.
     pub(crate) fn set(&mut self, key: K, timer: Timer) {
         self.clear(key);
         self.by_key.insert(key, timer);
         self.by_time.insert((timer.next_ns, key));
     }
 
-    /// Stops a timer; tells what it was set to.
+    /// Disarms a timer and returns its previous setting.
     pub(crate) fn clear(&mut self, key: K) -> Option<Timer> {
         let timer = self.by_key.remove(&key)?;
         self.by_time.remove(&(timer.next_ns, key));
         Some(timer)
     }
 
-    /// What a timer is set to.
+    /// Returns the current setting of a timer.
     pub(crate) fn get(&self, key: K) -> Option<Timer> {
         self.by_key.get(&key).copied()
     }
 
-    /// When the next timer expires.
+    /// Returns the earliest expiration time.
     pub(crate) fn next_ns(&self) -> Option<TimeNs> {
         self.by_time.first().map(|(next_ns, _)| *next_ns)
     }
 
-    /// The timers that expire up to now, in the order of their time and then of their key. Those
-    /// with an interval go on at the moments that they would have had if none had been missed.
+    /// Expires and returns the timers that are due by `now_ns`, ordered by time and then by key.
+    /// Periodic timers are rearmed on their original schedule, even if periods were missed.
     pub(crate) fn expire(&mut self, now_ns: TimeNs) -> Vec<Expired<K>> {
         let mut expired = Vec::new();
         let mut again = Vec::new();
@@ -94,7 +94,7 @@ impl<K: Copy + Ord> Timers<K> {
         expired
     }
 
-    /// Stops all timers for whose key this does not hold.
+    /// Disarms all timers whose key does not satisfy `keeps`.
     pub(crate) fn retain(&mut self, keeps: impl Fn(&K) -> bool) {
         self.by_key.retain(|key, _| keeps(key));
         self.by_time.retain(|(_, key)| keeps(key));
@@ -183,7 +183,7 @@ mod tests {
         prop::collection::vec(act, 0..60)
     }
 
-    /// Steps through each moment and looks at each timer; who expires first is told first.
+    /// Reference model: checks every timer at every nanosecond, and reports in expiration order.
     fn step_through(list: &mut BTreeMap<u8, Timer>, from_ns: u64, to_ns: u64) -> Vec<(u8, u64)> {
         let mut told: Vec<(u8, u64)> = Vec::new();
         for now_ns in from_ns..=to_ns {

@@ -1,4 +1,4 @@
-//! Descriptors: pipes to nodes, and a look at the descriptors of other processes.
+//! File descriptor wrappers: pipes to nodes, and access to the descriptors of other processes.
 #![expect(unsafe_code, reason = "pidfd_getfd and pipe sizes have no safe form")]
 
 use std::ffi::CString;
@@ -9,25 +9,25 @@ use std::path::Path;
 
 use libc::{c_int, c_short};
 
-/// As much as an unprivileged user may have.
+/// The requested pipe capacity, which is the default maximum for an unprivileged user.
 const PIPE_BYTES: c_int = 1 << 20;
 
-/// Both ends of a pipe: the reading one first.
+/// Creates a close-on-exec pipe and returns its read end and write end, in that order.
 pub(crate) fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
     let mut ends = [0; 2];
     // SAFETY: the array has room for two descriptors.
     check(unsafe { libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC) })?;
-    // SAFETY: both are new and owned by nobody else; a smaller pipe does as well.
+    // SAFETY: both descriptors are new and have no other owner. A failed resize is harmless.
     unsafe {
         libc::fcntl(ends[1], libc::F_SETPIPE_SZ, PIPE_BYTES);
         Ok((OwnedFd::from_raw_fd(ends[0]), OwnedFd::from_raw_fd(ends[1])))
     }
 }
 
-/// The same end as a file that never waits.
+/// Sets `O_NONBLOCK` on a pipe end and converts it to a `File`.
 pub(crate) fn without_waiting(end: OwnedFd) -> io::Result<File> {
     let fd = end.as_raw_fd();
-    // SAFETY: plain flags of a descriptor that we own.
+    // SAFETY: we own the descriptor, and these `fcntl` commands take no pointers.
     unsafe {
         let flags = check(libc::fcntl(fd, libc::F_GETFL))?;
         check(libc::fcntl(fd, libc::F_SETFL, flags | libc::O_NONBLOCK))?;
@@ -35,7 +35,7 @@ pub(crate) fn without_waiting(end: OwnedFd) -> io::Result<File> {
     Ok(File::from(end))
 }
 
-/// Finds a file, without opening it, as a process with this root would.
+/// Resolves `path` as a process with this root directory would, and returns an `O_PATH` handle.
 pub(crate) fn find_in_root(root: &Path, path: &Path, follows: bool) -> io::Result<File> {
     let root = File::open(root)?;
     let path = CString::new(path.as_os_str().as_encoded_bytes())?;
@@ -56,25 +56,25 @@ pub(crate) fn find_in_root(root: &Path, path: &Path, follows: bool) -> io::Resul
     }
 }
 
-/// A handle of a process, for [`borrow`].
+/// Opens a pidfd for a process with `pidfd_open`, for use with [`borrow`].
 pub(crate) fn handle(process: libc::pid_t) -> io::Result<OwnedFd> {
-    // SAFETY: plain numbers; the result is new.
+    // SAFETY: the call takes no pointers, and the returned descriptor has no other owner.
     unsafe {
         let fd = check(libc::syscall(libc::SYS_pidfd_open, process, 0) as c_int)?;
         Ok(OwnedFd::from_raw_fd(fd))
     }
 }
 
-/// A second descriptor for what another process has open.
+/// Duplicates a file descriptor of another process with `pidfd_getfd`.
 pub(crate) fn borrow(process: &OwnedFd, fd: i32) -> io::Result<OwnedFd> {
-    // SAFETY: plain numbers; the result is new.
+    // SAFETY: the call takes no pointers, and the returned descriptor has no other owner.
     unsafe {
         let got = libc::syscall(libc::SYS_pidfd_getfd, process.as_raw_fd(), fd, 0) as c_int;
         Ok(OwnedFd::from_raw_fd(check(got)?))
     }
 }
 
-/// Which of many descriptors have any of their events now; one call for all of them.
+/// Returns whether each descriptor has any events, using a single non-blocking `poll`.
 pub(crate) fn which_have_events(all: &[(RawFd, c_short)]) -> Vec<bool> {
     let entry = |&(fd, events)| libc::pollfd {
         fd,
@@ -83,37 +83,37 @@ pub(crate) fn which_have_events(all: &[(RawFd, c_short)]) -> Vec<bool> {
     };
     let mut entries: Vec<libc::pollfd> = all.iter().map(entry).collect();
     if !entries.is_empty() {
-        // SAFETY: as many valid entries as it is told, and no waiting.
+        // SAFETY: the pointer and length describe `entries`. The zero timeout prevents blocking.
         unsafe { libc::poll(entries.as_mut_ptr(), entries.len() as libc::nfds_t, 0) };
     }
     entries.iter().map(|entry| entry.revents != 0).collect()
 }
 
-/// Which of these events a descriptor has now.
+/// Polls a descriptor for the `wanted` events without blocking, and returns `revents`.
 pub(crate) fn events(fd: &OwnedFd, wanted: c_short) -> c_short {
     let mut entry = libc::pollfd {
         fd: fd.as_raw_fd(),
         events: wanted,
         revents: 0,
     };
-    // SAFETY: one valid entry, and no waiting.
+    // SAFETY: the pointer refers to one valid `pollfd`. The zero timeout prevents blocking.
     unsafe { libc::poll(&raw mut entry, 1, 0) };
     entry.revents
 }
 
-/// Whether reads and writes of it return at once; it is a property of what is open, shared by all
-/// descriptors for it.
+/// Returns whether `O_NONBLOCK` is set. The flag belongs to the open file description, so all
+/// duplicates of the descriptor share it.
 pub(crate) fn is_nonblocking(fd: &OwnedFd) -> bool {
-    // SAFETY: plain numbers.
+    // SAFETY: `F_GETFL` takes no pointers.
     let flags = unsafe { libc::fcntl(fd.as_raw_fd(), libc::F_GETFL) };
     flags >= 0 && flags & libc::O_NONBLOCK != 0
 }
 
-/// `SOCK_STREAM` or another kind of socket; 0 when it is none.
+/// Returns the socket type, such as `SOCK_STREAM`, or 0 if `fd` is not a socket.
 pub(crate) fn kind_of_socket(fd: &OwnedFd) -> c_int {
     let (mut kind, mut length) = (0, size_of::<c_int>() as libc::socklen_t);
     let at = (&raw mut kind).cast();
-    // SAFETY: room for an int, and its length.
+    // SAFETY: `at` points to a `c_int`, and `length` holds its size.
     unsafe {
         let (level, option) = (libc::SOL_SOCKET, libc::SO_TYPE);
         libc::getsockopt(fd.as_raw_fd(), level, option, at, &raw mut length);
@@ -121,7 +121,8 @@ pub(crate) fn kind_of_socket(fd: &OwnedFd) -> c_int {
     kind
 }
 
-/// What an epoll descriptor has to report now, as the bytes of its `epoll_event`s, and how many.
+/// Calls `epoll_wait` without blocking. Returns up to `most` events as raw `epoll_event` bytes,
+/// along with their count.
 pub(crate) fn epoll_events(epoll: &OwnedFd, most: usize) -> io::Result<(Vec<u8>, usize)> {
     const SIZE: usize = size_of::<libc::epoll_event>();
     let mut buffer = vec![0u8; most * SIZE];
@@ -138,21 +139,21 @@ pub(crate) fn epoll_events(epoll: &OwnedFd, most: usize) -> io::Result<(Vec<u8>,
     Ok((buffer, got as usize))
 }
 
-/// Adds one to an eventfd; empties it when `reset`.
+/// Adds `times` to the counter of an eventfd. If `reset` is set, drains the counter first.
 pub(crate) fn tick(eventfd: &OwnedFd, times: u64, reset: bool) {
     let fd = eventfd.as_raw_fd();
     if reset && events(eventfd, libc::POLLIN) != 0 {
         let mut old = 0u64;
-        // SAFETY: eight bytes, as an eventfd wants; it has something to read, so it does not wait.
+        // SAFETY: `old` is 8 bytes long. The eventfd is readable, so the call does not block.
         unsafe { libc::read(fd, (&raw mut old).cast(), 8) };
     }
     if times > 0 {
-        // SAFETY: eight bytes, as an eventfd wants.
+        // SAFETY: `times` is 8 bytes long, as an eventfd requires.
         unsafe { libc::write(fd, (&raw const times).cast(), 8) };
     }
 }
 
-/// Keeps this thread on one processor; gives back where it was allowed before.
+/// Pins the calling thread to one CPU. Returns a guard that restores the previous affinity.
 pub(crate) fn pin_to_one_processor() -> io::Result<Affinity> {
     // SAFETY: a zeroed set is valid and the kernel fills it.
     unsafe {
@@ -160,7 +161,7 @@ pub(crate) fn pin_to_one_processor() -> io::Result<Affinity> {
         let size = size_of_val(&before);
         check(libc::sched_getaffinity(0, size, &raw mut before))?;
         let allowed = (0..libc::CPU_SETSIZE as usize).filter(|&cpu| libc::CPU_ISSET(cpu, &before));
-        // Where we run already, if that is allowed: other worlds are on other processors.
+        // Prefer the current CPU if it is allowed, so that concurrent worlds stay spread out.
         let here = usize::try_from(libc::sched_getcpu()).ok();
         let cpu = here
             .filter(|&cpu| libc::CPU_ISSET(cpu, &before))
@@ -173,12 +174,12 @@ pub(crate) fn pin_to_one_processor() -> io::Result<Affinity> {
     }
 }
 
-/// Where a thread may run; given back when dropped.
+/// A thread's previous CPU affinity, which is restored on drop.
 pub(crate) struct Affinity(libc::cpu_set_t);
 
 impl Drop for Affinity {
     fn drop(&mut self) {
-        // SAFETY: a valid set from the kernel.
+        // SAFETY: the set was filled in by `sched_getaffinity`.
         unsafe { libc::sched_setaffinity(0, size_of_val(&self.0), &raw const self.0) };
     }
 }

@@ -1,4 +1,4 @@
-//! The birth of a traced program: fork, what must be set in the child, the filter, and execve.
+//! Spawns a tracee: forks, sets up the child, installs the seccomp filter and calls `execve`.
 #![expect(
     unsafe_code,
     reason = "between fork and execve only raw calls are allowed"
@@ -16,10 +16,10 @@ use crate::arch::Registers;
 
 const NO_RANDOM_ADDRESSES: c_ulong = 0x0004_0000;
 const TSC_SIGSEGV: c_ulong = 2;
-/// Addresses depend on the limit of the stack.
+/// Fixed stack size limit, because the address space layout depends on `RLIMIT_STACK`.
 const STACK_BYTES: u64 = 8 << 20;
 
-/// What a child needs, all made before it is forked.
+/// Parameters of the child process, all allocated before the fork.
 pub(crate) struct Launch<'a> {
     pub(crate) program: &'a CStr,
     pub(crate) args: &'a [CString],
@@ -32,18 +32,18 @@ pub(crate) struct Launch<'a> {
     pub(crate) sandbox: Option<&'a Sandbox>,
 }
 
-/// A child that has executed its program and is stopped before its first instruction.
+/// A child that has called `execve` and is stopped before the program's first instruction.
 pub(crate) struct Launched {
     pub(crate) tid: pid_t,
-    /// Keeps its namespaces.
+    /// The sandbox's init process, which keeps the child's namespaces alive.
     pub(crate) init: Option<Init>,
-    /// Whether its addresses are the same every time.
+    /// Whether address space randomization is disabled.
     pub(crate) fixed_addresses: bool,
-    /// Whether reading the processor's time stamp is trapped.
+    /// Whether reads of the CPU's timestamp counter are trapped.
     pub(crate) traps_tsc: bool,
 }
 
-/// Which step of a child failed.
+/// The launch step that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
     Fork,
@@ -56,24 +56,24 @@ pub(crate) enum Step {
     Execute,
 }
 
-/// A step that failed, and the number of its error.
+/// A failed launch step and its `errno`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Failed {
     pub(crate) step: Step,
     pub(crate) errno: i32,
 }
 
-/// What the child tells before it executes its program, or why it does not: (step, errno, flags).
+/// A status or error report that the child writes to a pipe: `[step, errno, flags]`.
 type Report = [i32; 3];
 
-/// Starts a program; returns when it is stopped at the event of its execve.
+/// Spawns a program and returns once it is in its `PTRACE_EVENT_EXEC` stop.
 pub(crate) fn launch(launch: &Launch<'_>) -> Result<Launched, Failed> {
     let (ours, theirs) = super::descriptors::pipe().map_err(failed(Step::Fork))?;
     let args = pointers(launch.args);
     let env = pointers(launch.env);
-    // SAFETY: the child makes only async-signal-safe calls until it executes or exits.
+    // SAFETY: the child makes only async-signal-safe calls until it execs or exits.
     let (tid, init) = match unsafe { Sandbox::fork(launch.sandbox) }.map_err(failed(Step::Fork))? {
-        // SAFETY: this is the child; all memory it needs was made before.
+        // SAFETY: this is the child, and all memory it needs was allocated before the fork.
         Forked::Child => unsafe { be_born(launch, &args, &env, &theirs) },
         Forked::Parent { child, init } => (child, init),
     };
@@ -107,8 +107,8 @@ pub(crate) fn launch(launch: &Launch<'_>) -> Result<Launched, Failed> {
     Err(Failed { step, errno })
 }
 
-/// From the child's first stop to the event of its execve. The error is `None` when the child has
-/// ended: its report says why.
+/// Runs the child from its first stop to its exec stop. Returns `Err(None)` if the child has
+/// exited, in which case its report holds the cause.
 fn follow(tid: pid_t) -> Result<(), Option<Failed>> {
     let mut is_first = true;
     loop {
@@ -138,7 +138,7 @@ fn read_report(from: &OwnedFd) -> Report {
     let mut report: Report = [-1, 0, 0];
     let mut latest = report;
     loop {
-        // SAFETY: a valid buffer of that length.
+        // SAFETY: the buffer is valid for writes of the given length.
         let got = unsafe {
             libc::read(
                 from.as_raw_fd(),
@@ -161,14 +161,14 @@ fn pointers(strings: &[CString]) -> Vec<*const c_char> {
     strings.iter().map(|s| s.as_ptr()).chain(ends).collect()
 }
 
-/// The child's way from fork to execve.
+/// Sets up the forked child and calls `execve`. Reports the failed step and exits on error.
 unsafe fn be_born(
     launch: &Launch<'_>,
     args: &[*const c_char],
     env: &[*const c_char],
     report_to: &OwnedFd,
 ) -> ! {
-    // SAFETY: raw, async-signal-safe calls on memory made before the fork.
+    // SAFETY: only async-signal-safe calls, on memory allocated before the fork.
     unsafe {
         let report_fd = report_to.as_raw_fd();
         let say = |step: i32, flags: i32| {
@@ -195,8 +195,8 @@ unsafe fn be_born(
         libc::syscall(libc::SYS_close_range, 3, report_fd - 1, 0);
         libc::syscall(libc::SYS_close_range, report_fd + 1, u32::MAX, 0);
         clean_signals();
-        // Without its tracer it would stay stopped for ever. If that is gone already, this report
-        // ends it by SIGPIPE; a later one replaces it.
+        // Without a tracer, the child would stay stopped forever. If the tracer is already dead,
+        // writing this report kills the child with `SIGPIPE`. Later reports supersede this one.
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
         say(4, 0);
         libc::setsid();
@@ -205,7 +205,7 @@ unsafe fn be_born(
         let now = libc::personality(0xffff_ffff);
         let fixed = now >= 0 && libc::personality(now as c_ulong | NO_RANDOM_ADDRESSES) >= 0;
         let tsc = libc::prctl(libc::PR_SET_TSC, TSC_SIGSEGV, 0, 0, 0) == 0;
-        // A sandbox has already changed to the directory, which may have another path inside.
+        // A sandbox has already changed to the directory, whose path may differ inside it.
         if launch.sandbox.is_none() && libc::chdir(launch.directory.as_ptr()) != 0 {
             say(2, 0);
             libc::_exit(126);
@@ -227,7 +227,7 @@ unsafe fn be_born(
 }
 
 unsafe fn clean_signals() {
-    // SAFETY: valid structures; called between fork and execve.
+    // SAFETY: all pointers refer to valid structures. Called between fork and `execve`.
     unsafe {
         for signal in 1..=64 {
             libc::signal(signal, libc::SIG_DFL);
@@ -239,7 +239,7 @@ unsafe fn clean_signals() {
 }
 
 unsafe fn limit_stack() {
-    // SAFETY: a valid structure.
+    // SAFETY: `limit` is a valid `rlimit`.
     unsafe {
         let mut limit: libc::rlimit = std::mem::zeroed();
         libc::getrlimit(libc::RLIMIT_STACK, &raw mut limit);
@@ -253,7 +253,7 @@ unsafe fn filter(program: &[sock_filter]) -> bool {
         len: program.len() as u16,
         filter: program.as_ptr().cast_mut(),
     };
-    // SAFETY: the program is valid memory of that length, and the kernel checks it.
+    // SAFETY: the BPF program is valid for the given length, and the kernel verifies it.
     unsafe {
         libc::syscall(
             libc::SYS_seccomp,
@@ -269,7 +269,7 @@ mod tests {
     use crate::command::Error;
     use crate::probe::try_program;
 
-    /// What the probe finds in a thread to which the kernel refuses these requests of ptrace.
+    /// Runs the probe on a thread whose seccomp filter fails these `ptrace` requests with `errno`.
     fn probed_without(requests: [u32; 2], errno: i32) -> Result<(), Error> {
         let (load, equal, answer) = (0x20, 0x15, 0x06);
         let program = [
@@ -283,7 +283,8 @@ mod tests {
         ]
         .map(|(code, jt, jf, k)| libc::sock_filter { code, jt, jf, k });
         let probing = std::thread::spawn(move || {
-            // SAFETY: plain numbers, and a filter that only this thread and its children get.
+            // SAFETY: `prctl` takes only integers. The filter affects only this thread and its
+            // children.
             unsafe {
                 libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
                 assert!(super::filter(&program));
@@ -299,7 +300,8 @@ mod tests {
             return;
         }
         assert!(probed_without([u32::MAX; 2], libc::EIO).is_ok());
-        // Rosetta refuses both ways to read registers; QEMU refuses all, so also to be traced.
+        // Rosetta rejects both requests that read registers. QEMU rejects every request, including
+        // `PTRACE_TRACEME`.
         for (requests, errno) in [([12, 0x4204], libc::EIO), ([0, 0], libc::ENOSYS)] {
             let found = probed_without(requests, errno);
             let is_told = matches!(&found, Err(Error::Unavailable { what, .. })

@@ -1,5 +1,5 @@
-//! Thin, checked wrappers around the kernel's calls. They decide nothing. All `unsafe` is here, and
-//! in `arch`.
+//! Thin, checked system call wrappers that contain no policy. All `unsafe` code is here or in
+//! `arch`.
 
 pub(crate) mod descriptors;
 pub(crate) mod launch;

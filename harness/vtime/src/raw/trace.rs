@@ -1,4 +1,4 @@
-//! Tracing: stops, registers, memory and signals of other threads.
+//! Wrappers for `ptrace` and related calls: tracee stops, registers, memory and signals.
 #![expect(
     unsafe_code,
     reason = "ptrace, waitpid and process_vm_* have no safe form that keeps real-time signals"
@@ -11,7 +11,7 @@ use libc::{c_int, c_void, iovec, pid_t};
 use crate::arch::{IS_CODE_COHERENT, Registers};
 use crate::command::Exit;
 
-/// A thread, by its real id.
+/// A real (not virtual) thread ID.
 pub(crate) type Tid = pid_t;
 
 const GET_SIGNAL_MASK: u32 = 0x420a;
@@ -25,57 +25,57 @@ const OPTIONS: c_int = libc::PTRACE_O_TRACESYSGOOD
     | libc::PTRACE_O_TRACESECCOMP
     | libc::PTRACE_O_EXITKILL;
 
-/// Why a traced thread stopped.
+/// The reason why a tracee stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stop {
-    /// It is about to make a call that the filter traps.
+    /// Seccomp stop: the tracee is about to make a system call that the filter traps.
     Call,
-    /// It has made a call whose end was asked for.
+    /// System call entry or exit stop, requested with `PTRACE_SYSCALL`.
     CallDone,
-    /// It made a thread or a process; `Vfork` waits for its child.
+    /// The tracee created a thread or process with `clone`, `fork` or `vfork`.
     Born {
         /// The new thread.
         child: Tid,
-        /// Whether it waits until the child has executed a program or ended.
+        /// Whether the parent blocks until the child execs or exits, as with `vfork`.
         waits: bool,
     },
-    /// It executed a program; all other threads of its process are gone.
+    /// The tracee called `execve`. All other threads of its process are gone.
     Exec,
-    /// The child it waited for has executed a program or ended.
+    /// The tracee's `vfork` child has called `execve` or exited.
     ChildLeft,
-    /// It is about to receive a signal.
+    /// Signal-delivery stop: the tracee is about to receive this signal.
     Signal(c_int),
-    /// It is gone.
+    /// The tracee exited or was killed by a signal.
     Ended(Exit),
 }
 
-/// What waiting for a stop gave.
+/// The result of waiting for a tracee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Waited {
-    /// It stopped.
+    /// The tracee stopped or terminated.
     Stop(Stop),
-    /// A signal arrived for the tracer.
+    /// A signal to the tracer interrupted the wait (`EINTR`).
     Interrupted,
-    /// There is no such thread any more.
+    /// The thread no longer exists.
     Gone,
 }
 
-/// Sets what is traced of a stopped thread; its children inherit it.
+/// Sets the `ptrace` options of a stopped tracee. Its children inherit them.
 pub(crate) fn set_options(tid: Tid) -> io::Result<()> {
     ask(libc::PTRACE_SETOPTIONS, tid, NOTHING, OPTIONS as usize)
 }
 
-/// Lets a stopped thread go on, with a signal or 0.
+/// Resumes a stopped tracee with `PTRACE_CONT`, delivering `signal` unless it is 0.
 pub(crate) fn go_on(tid: Tid, signal: c_int) {
     let _gone = ask(libc::PTRACE_CONT, tid, NOTHING, signal as usize);
 }
 
-/// Lets a stopped thread go on until its call is done (or until it makes the next).
+/// Resumes a stopped tracee until the next system call entry or exit (`PTRACE_SYSCALL`).
 pub(crate) fn go_on_to_call_end(tid: Tid, signal: c_int) {
     let _gone = ask(libc::PTRACE_SYSCALL, tid, NOTHING, signal as usize);
 }
 
-/// The registers of a stopped thread; `None` when it was killed meanwhile.
+/// Returns the registers of a stopped tracee, or `None` if it has been killed.
 pub(crate) fn registers(tid: Tid) -> Option<Registers> {
     Registers::read(tid).ok()
 }
@@ -84,14 +84,14 @@ pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
     let _gone = registers.write(tid);
 }
 
-/// The signals that a stopped thread blocks, bit 0 for signal 1.
+/// Returns the signal mask of a stopped tracee. Bit 0 represents signal 1.
 pub(crate) fn signal_mask(tid: Tid) -> u64 {
     let mut mask = 0u64;
     let _gone = ask(GET_SIGNAL_MASK, tid, 8, (&raw mut mask) as usize);
     mask
 }
 
-/// The signals that are pending for a thread or its process.
+/// Returns the mask of signals that are pending for a thread or its process.
 pub(crate) fn pending(tid: Tid) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{tid}/status")).unwrap_or_default();
     let field = |name: &str| {
@@ -102,10 +102,10 @@ pub(crate) fn pending(tid: Tid) -> u64 {
     field("SigPnd:") | field("ShdPnd:")
 }
 
-/// What the kernel tells of a signal: a `siginfo`.
+/// The raw bytes of a `siginfo_t`.
 pub(crate) type SignalInfo = [u8; 128];
 
-/// What is told of the signal that a thread has stopped for.
+/// Returns the `siginfo_t` of the signal that caused the tracee's current stop.
 pub(crate) fn signal_info(tid: Tid) -> Option<SignalInfo> {
     let mut info: SignalInfo = [0; 128];
     let at = info.as_mut_ptr() as usize;
@@ -113,16 +113,16 @@ pub(crate) fn signal_info(tid: Tid) -> Option<SignalInfo> {
     Some(info)
 }
 
-/// Tells something else of it.
+/// Replaces the `siginfo_t` of the signal that caused the tracee's current stop.
 pub(crate) fn set_signal_info(tid: Tid, info: &SignalInfo) {
     let at = info.as_ptr() as usize;
     let _gone = ask(libc::PTRACE_SETSIGINFO, tid, NOTHING, at);
 }
 
-/// Waits until this thread stops or ends.
+/// Waits until the tracee stops or terminates.
 pub(crate) fn wait(tid: Tid) -> Waited {
     let mut status = 0;
-    // SAFETY: plain call with a valid pointer. __WNOTHREAD leaves other threads' children alone.
+    // SAFETY: `status` is valid for writes. `__WNOTHREAD` excludes the children of other threads.
     let got = unsafe { libc::waitpid(tid, &raw mut status, libc::__WALL | libc::__WNOTHREAD) };
     if got == tid {
         Waited::Stop(decode(tid, status))
@@ -158,7 +158,7 @@ fn decode(tid: Tid, status: c_int) -> Stop {
     }
 }
 
-/// What the kernel says about the event: the new thread.
+/// Returns the `ptrace` event message, which is the new thread's ID after a clone or fork.
 fn message(tid: Tid) -> Tid {
     let mut value: libc::c_ulong = 0;
     let _gone = ask(
@@ -170,7 +170,7 @@ fn message(tid: Tid) -> Tid {
     value as Tid
 }
 
-/// Reads memory of a thread's process; false when any of it cannot be read.
+/// Reads the tracee's memory. Returns `false` if any part of the range is unreadable.
 pub(crate) fn read_memory(tid: Tid, address: u64, buffer: &mut [u8]) -> bool {
     let local = iovec {
         iov_base: buffer.as_mut_ptr().cast(),
@@ -180,12 +180,12 @@ pub(crate) fn read_memory(tid: Tid, address: u64, buffer: &mut [u8]) -> bool {
         iov_base: address as *mut c_void,
         iov_len: buffer.len(),
     };
-    // SAFETY: the local part is a valid buffer of that length; the kernel checks the remote one.
+    // SAFETY: the local buffer is valid for its length, and the kernel checks the remote range.
     let read = unsafe { libc::process_vm_readv(tid, &raw const local, 1, &raw const remote, 1, 0) };
     usize::try_from(read) == Ok(buffer.len())
 }
 
-/// Writes memory of a thread's process where it may write itself.
+/// Writes the tracee's memory. Returns `false` if any part of the range is not writable.
 pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     let local = iovec {
         iov_base: bytes.as_ptr().cast_mut().cast(),
@@ -195,14 +195,14 @@ pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
         iov_base: address as *mut c_void,
         iov_len: bytes.len(),
     };
-    // SAFETY: the local part is a valid buffer that is only read; the kernel checks the remote one.
+    // SAFETY: the local buffer is valid and only read, and the kernel checks the remote range.
     let wrote =
         unsafe { libc::process_vm_writev(tid, &raw const local, 1, &raw const remote, 1, 0) };
     usize::try_from(wrote) == Ok(bytes.len())
 }
 
-/// Writes words of eight bytes even where the process itself may not write. The kernel clears
-/// them from the instruction cache.
+/// Writes 8-byte words with `PTRACE_POKEDATA`, which also works on read-only pages. The kernel
+/// flushes the range from the instruction cache.
 pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     let (words, rest) = bytes.as_chunks();
     let write = |(word, at): (&[u8; 8], usize)| {
@@ -212,7 +212,7 @@ pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     rest.is_empty() && words.iter().zip(places).all(write)
 }
 
-/// Writes code, in words of eight bytes, where the process may write itself.
+/// Writes machine code to writable tracee memory. The length must be a multiple of 8 bytes.
 pub(crate) fn write_code(tid: Tid, address: u64, code: &[u8]) -> bool {
     if IS_CODE_COHERENT {
         write_memory(tid, address, code)
@@ -223,17 +223,17 @@ pub(crate) fn write_code(tid: Tid, address: u64, code: &[u8]) -> bool {
 
 /// Sends a signal to one thread.
 pub(crate) fn signal_thread(process: Tid, thread: Tid, signal: c_int) {
-    // SAFETY: plain numbers.
+    // SAFETY: all arguments are integers.
     unsafe { libc::syscall(libc::SYS_tgkill, process, thread, signal) };
 }
 
 /// Sends a signal to a process.
 pub(crate) fn signal_process(process: Tid, signal: c_int) {
-    // SAFETY: plain numbers.
+    // SAFETY: all arguments are integers.
     unsafe { libc::kill(process, signal) };
 }
 
-/// Sends a signal as a timer does: with the timer's value; to one thread, or to the process.
+/// Queues an `SI_TIMER` signal with the timer's ID and value for `thread`, or else for the process.
 pub(crate) fn signal_from_timer(
     process: Tid,
     thread: Option<Tid>,
@@ -247,7 +247,7 @@ pub(crate) fn signal_from_timer(
     info[16..20].copy_from_slice(&timer.to_le_bytes());
     info[24..32].copy_from_slice(&value.to_le_bytes());
     let info = info.as_ptr();
-    // SAFETY: the buffer is as large as a siginfo and lives until the calls return.
+    // SAFETY: the buffer has the size of a `siginfo_t` and outlives the calls.
     unsafe {
         match thread {
             Some(tid) => libc::syscall(libc::SYS_rt_tgsigqueueinfo, process, tid, signal, info),
@@ -256,9 +256,10 @@ pub(crate) fn signal_from_timer(
     }
 }
 
-/// One request to ptrace. `address` and `data` must be what the request takes them for.
+/// Makes a `ptrace` request. `address` and `data` must be valid for that request.
 pub(crate) fn ask(request: libc::c_uint, tid: Tid, address: usize, data: usize) -> io::Result<()> {
-    // SAFETY: callers pass addresses of live values of the right type where the request wants one.
+    // SAFETY: where the request takes a pointer, callers pass one to a live value of the right
+    // type.
     let got = unsafe { libc::ptrace(request, tid, address as *mut c_void, data as *mut c_void) };
     if got < 0 {
         Err(io::Error::last_os_error())
@@ -267,7 +268,7 @@ pub(crate) fn ask(request: libc::c_uint, tid: Tid, address: usize, data: usize) 
     }
 }
 
-/// The id of a thread in its own pid namespace.
+/// Returns the ID of a thread in its own PID namespace.
 pub(crate) fn inner_id(tid: Tid) -> Option<Tid> {
     let status = std::fs::read(format!("/proc/{tid}/status")).ok()?;
     let status = String::from_utf8_lossy(&status);

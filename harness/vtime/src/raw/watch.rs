@@ -1,4 +1,4 @@
-//! A tick that interrupts waiting for a traced thread, and the processor time of a thread.
+//! A periodic timer that interrupts waits for a tracee, and CPU time readings from `/proc`.
 #![expect(
     unsafe_code,
     reason = "POSIX timers and signal handlers have no safe form in std"
@@ -7,22 +7,23 @@
 use std::fs;
 use std::io;
 
-/// How often.
+/// Interval between ticks, in milliseconds.
 pub(crate) const TICK_MS: u64 = 10;
 
-/// While it lives, waits of this thread are interrupted every [`TICK_MS`], but only between
-/// [`Ticker::begin`] and [`Ticker::end`]: what else the thread does, such as moving files, must not
-/// fail because of it.
+/// A timer that interrupts this thread's blocking calls every [`TICK_MS`]. Its signal is unblocked
+/// only between [`Ticker::begin`] and [`Ticker::end`], so that the thread's other work, such as
+/// moving files, does not fail with `EINTR`.
 pub(crate) struct Ticker {
     timer: libc::timer_t,
     signal: libc::c_int,
 }
 
 impl Ticker {
-    /// A ticker for the calling thread.
+    /// Creates a ticker for the calling thread, with its signal blocked.
     pub(crate) fn start() -> io::Result<Self> {
         let signal = libc::SIGRTMAX() - 3;
-        // SAFETY: zeroed structures are valid; the handler does nothing; pointers live long enough.
+        // SAFETY: the structures are valid when zeroed, the handler is a no-op, and the pointers
+        // outlive the calls.
         unsafe {
             let mut action: libc::sigaction = std::mem::zeroed();
             action.sa_sigaction = nothing as *const () as usize;
@@ -52,18 +53,18 @@ impl Ticker {
         }
     }
 
-    /// From now on waits are interrupted.
+    /// Unblocks the timer signal, so that ticks interrupt blocking calls.
     pub(crate) fn begin(&self) {
         self.mask(libc::SIG_UNBLOCK);
     }
 
-    /// From now on nothing is.
+    /// Blocks the timer signal.
     pub(crate) fn end(&self) {
         self.mask(libc::SIG_BLOCK);
     }
 
     fn mask(&self, how: libc::c_int) {
-        // SAFETY: a valid set; only this thread's mask changes.
+        // SAFETY: `set` is a valid signal set, and only this thread's mask changes.
         unsafe {
             let mut set: libc::sigset_t = std::mem::zeroed();
             libc::sigemptyset(&raw mut set);
@@ -75,46 +76,45 @@ impl Ticker {
 
 impl Drop for Ticker {
     fn drop(&mut self) {
-        // SAFETY: made by timer_create and deleted once.
+        // SAFETY: the timer came from `timer_create` and is deleted only once.
         unsafe { libc::timer_delete(self.timer) };
     }
 }
 
 extern "C" fn nothing(_signal: libc::c_int) {}
 
-/// The machine's monotonic clock as of the kernel's last tick, which is read without `rdtsc`.
+/// Returns `CLOCK_MONOTONIC_COARSE` in milliseconds. Reading this clock does not execute `rdtsc`.
 pub(crate) fn coarse_time_ms() -> u64 {
     let mut time = libc::timespec {
         tv_sec: 0,
         tv_nsec: 0,
     };
-    // SAFETY: a valid structure.
+    // SAFETY: `time` is a valid `timespec`.
     unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC_COARSE, &raw mut time) };
     (time.tv_sec * 1_000 + time.tv_nsec / 1_000_000).cast_unsigned()
 }
 
-/// What a thread is doing, as /proc tells.
+/// A thread's state and CPU time, as reported by `/proc`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Doing {
-    /// `R` running, `S` sleeping, `D` waiting for a disk, `t` stopped, `Z` gone.
+    /// State code: `R` running, `S` sleeping, `D` disk sleep, `t` tracing stop, `Z` zombie.
     pub(crate) state: char,
-    /// Processor time in ticks of 10 ms.
+    /// CPU time in ticks of 10 ms.
     pub(crate) cpu_ticks: u64,
 }
 
-/// What a thread is doing; `None` when it is gone.
+/// Returns a thread's state and CPU time, or `None` if the thread no longer exists.
 pub(crate) fn doing(tid: i32) -> Option<Doing> {
     read_stat(tid, 2)
 }
 
-/// Processor time that a process and the children that it has waited for have had, in ticks of
-/// 10 ms.
+/// Returns the CPU time of a process and its reaped children, in ticks of 10 ms.
 pub(crate) fn process_ticks(tid: i32) -> u64 {
     read_stat(tid, 4).map_or(0, |doing| doing.cpu_ticks)
 }
 
-/// The state, and the sum of the first `times` of these processor times: user, system, user of
-/// children, system of children.
+/// Returns the state and the sum of the first `times` CPU time fields, which are `utime`, `stime`,
+/// `cutime` and `cstime`.
 fn read_stat(tid: i32, times: usize) -> Option<Doing> {
     let stat = fs::read_to_string(format!("/proc/{tid}/stat")).ok()?;
     let mut fields = stat.rsplit(')').next()?.split_ascii_whitespace();

@@ -1,4 +1,4 @@
-//! The beginning of a program: its process, and its memory before the first instruction.
+//! Program startup: creates the process and prepares its memory before the first instruction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CString;
@@ -21,11 +21,11 @@ use crate::raw::descriptors::{handle, pipe, without_waiting};
 use crate::raw::launch::{Failed, Launch, Step, launch};
 use crate::raw::trace::{self, Stop, Tid, Waited};
 
-/// An auxiliary entry that is to be ignored.
+/// `AT_IGNORE`, the type of an auxiliary vector entry that programs skip.
 const IGNORE: u64 = 1;
 
 impl World {
-    /// Starts the node's first process, up to its first instruction.
+    /// Spawns the node's first process and leaves it stopped before its first instruction.
     pub(super) fn launch(&mut self, node: usize, command: &Command) -> Result<(), Error> {
         let cannot = |what: &str, error: &std::io::Error| Error::Setup {
             what: format!("{what}: {error}"),
@@ -120,7 +120,7 @@ impl World {
         self.park(thread, Wait::Ahead, Some(at_ns));
     }
 
-    /// A process that has just been born; a copy of its parent's settings.
+    /// Registers a new process, which inherits its parent's settings.
     pub(super) fn add_process(
         &mut self,
         node: usize,
@@ -160,7 +160,7 @@ impl World {
         id
     }
 
-    /// A thread that has just been born and is stopped.
+    /// Registers a new, stopped thread. Returns `None` if its registers cannot be read.
     pub(super) fn add_thread(&mut self, tid: Tid, process: ProcessId) -> Option<ThreadId> {
         let registers: Registers = trace::registers(tid)?;
         let node = self.processes[&process].node;
@@ -203,13 +203,13 @@ impl World {
         Some(id)
     }
 
-    /// Prepares the memory of a thread that is stopped at the event of its execve: seeded bytes
-    /// where libraries take chance from, clocks in a page of ours, the processor hidden.
+    /// Prepares a tracee that is in its exec stop: seeds the `AT_RANDOM` bytes, hides
+    /// nondeterministic CPU features and redirects the vDSO to the tracer's clock page.
     pub(super) fn prepare(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
         let process = self.process_of_mut(id);
         (process.page, process.sites) = (None, Sites::default());
-        // Only after the end of execve can the program be made to call something.
+        // System calls can be injected only after `execve` has returned.
         if !step(tid) {
             return;
         }
@@ -248,7 +248,7 @@ impl World {
                 return;
             }
         }
-        // Without a page, clocks must not be read past us.
+        // Without the clock page, hide the vDSO so that clock reads cannot bypass the tracer.
         if let Some(at) = auxv.vdso_entry_at {
             memory.write(at, &IGNORE.to_le_bytes());
         }
@@ -306,7 +306,7 @@ impl World {
     }
 }
 
-/// Denies those features of the processor that would make a run its own.
+/// Clears the hardware capability bits of CPU features that would make a run nondeterministic.
 fn hide_features(memory: Memory, auxv: &stack::Auxv) {
     for (at, hidden) in auxv.hwcaps_at.into_iter().zip(HIDDEN_HWCAPS) {
         if let Some(at) = at.filter(|_| hidden != 0)
@@ -317,7 +317,7 @@ fn hide_features(memory: Memory, auxv: &stack::Auxv) {
     }
 }
 
-/// Gives a runtime its arguments from us, before its own.
+/// Inserts the tracer's extra arguments for a language runtime before the program's own.
 fn add_arguments(memory: Memory, registers: &mut Registers) {
     let program = std::fs::read_link(format!("/proc/{}/exe", memory.0));
     let added = runtimes::arguments(&program.unwrap_or_default());
@@ -333,11 +333,11 @@ fn add_arguments(memory: Memory, registers: &mut Registers) {
     }
 }
 
-/// Makes a thread, stopped outside of any call, make calls for us.
+/// Injects system calls into a tracee that is stopped outside of a system call.
 struct Caller {
     tid: Tid,
     registers: Registers,
-    /// Where an instruction stands that makes a call.
+    /// Address of a system call instruction in the tracee.
     syscall_at: u64,
 }
 
@@ -358,7 +358,7 @@ impl Caller {
     }
 }
 
-/// To the next beginning or end of a call.
+/// Runs the tracee to the next system call entry or exit. Returns `false` on any other outcome.
 fn step(tid: Tid) -> bool {
     trace::go_on_to_call_end(tid, 0);
     loop {
@@ -400,7 +400,7 @@ fn start_error(failed: Failed, command: &Command) -> Error {
         Step::Directory => format!("{}: {error}", command.directory.display()),
         Step::Sandbox => format!("sandbox: {error}"),
         Step::Fork => format!("fork: {error}"),
-        // QEMU has no ptrace; Rosetta has it, but no registers to show.
+        // QEMU does not implement `ptrace`. Rosetta does, but cannot read registers.
         Step::Trace if failed.errno == libc::ENOSYS => return translated(&error),
         Step::Registers => return translated(&error),
         Step::Trace | Step::Filter => {

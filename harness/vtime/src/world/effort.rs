@@ -1,4 +1,4 @@
-//! Processor time that nodes have had.
+//! CPU time accounting for nodes.
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use super::table::TimerKey;
 use crate::raw::watch::{TICK_MS, process_ticks};
 
 impl World {
-    /// How much processor time the node's processes have had since it was started, those that ended
-    /// included if their parents have asked. Reads a file for each process.
+    /// Returns the CPU time that the node's processes have used since it was started, including
+    /// that of children reaped by their parents. Reads one `/proc` file per process.
     #[must_use]
     pub fn processor_time(&self, node: usize) -> Duration {
         let own = self.processes.values().filter(|p| p.node == node);
@@ -22,9 +22,9 @@ impl World {
         Duration::from_millis(std::mem::take(&mut self.nodes[node].computed_ticks) * TICK_MS)
     }
 
-    /// Declares whether the caller is waiting for output of the node. Virtual time stands still
-    /// while such a node computes and [`World::is_self_contained`] holds, so the caller must limit
-    /// [`World::take_computing_time`].
+    /// Declares whether the caller is waiting for output from the node. Virtual time stands still
+    /// while such a node computes and [`World::is_self_contained`] holds, so the caller must
+    /// enforce a limit on [`World::take_computing_time`].
     pub fn set_awaited(&mut self, node: usize, is_awaited: bool) {
         self.nodes[node].is_awaited = is_awaited;
     }

@@ -1,7 +1,7 @@
-//! Births, programs and deaths.
+//! Handles clone, exec and exit.
 //!
-//! Whoever ends is waited for at once and in a fixed order: the order in which the kernel would
-//! tell by itself differs from run to run.
+//! Exiting threads are reaped immediately and in a fixed order, because the order in which the
+//! kernel reports them varies between runs.
 
 use super::World;
 use super::table::{Amend, ProcessId, Resume, State, ThreadId, TimerKey, Wait};
@@ -20,7 +20,7 @@ const CHILD_CLEARTID: u64 = libc::CLONE_CHILD_CLEARTID as u64;
 const THREAD: u64 = libc::CLONE_THREAD as u64;
 
 impl World {
-    /// The running thread made a thread or a process.
+    /// Handles the stop after the running thread has created a thread or process.
     pub(super) fn born(&mut self, parent: ThreadId, child: Tid, waits: bool) {
         let tid = self.thread(parent).tid;
         wait_for_first_stop(child);
@@ -64,7 +64,7 @@ impl World {
         }
     }
 
-    /// A vfork child has its own memory now, or is gone: its parent goes on.
+    /// Resumes the parent of a `vfork` child that has called `execve` or exited.
     fn release_parent(&mut self, child: ProcessId) {
         let parked = |t: &super::table::Thread| t.state == State::Parked(Wait::Birth(child));
         let Some(id) = self
@@ -84,15 +84,15 @@ impl World {
                 _ => return,
             }
         }
-        // The child has written its time to the page that both had.
+        // The child has written its own time to the clock page that it shared with the parent.
         let process = self.process_of_mut(id);
         process.page = process.page.map(|_| Moment::default());
         self.put_right(id);
         self.make_ready(id, Resume::GoOn);
     }
 
-    /// When the running thread executes a program, the kernel ends the other threads of its
-    /// process, and goes on when they have been waited for; nobody hears of the first one's end.
+    /// Reaps the sibling threads killed by the running thread's `execve`, which blocks until they
+    /// are reaped. Skips the thread group leader, whose exit the kernel does not report.
     pub(super) fn reap_what_an_execution_ended(&mut self, id: ThreadId) {
         let first = self.process_of(id).tid;
         for other in self.siblings(id) {
@@ -104,7 +104,7 @@ impl World {
         }
     }
 
-    /// The running thread executed a program; the other threads of its process are gone.
+    /// Handles the running thread's exec stop. The other threads of its process are gone.
     pub(super) fn executed(&mut self, id: ThreadId) {
         let process = self.thread(id).process;
         let others: Vec<ThreadId> = self.siblings(id);
@@ -124,8 +124,8 @@ impl World {
         self.go_on(id);
     }
 
-    /// The running thread cannot be waited for: it executed a program, and took the id of its
-    /// process's first thread.
+    /// Handles the disappearance of the running thread's ID. Either the thread called `execve` and
+    /// took over the ID of the thread group leader, or its process is treated as killed.
     pub(super) fn lost(&mut self, id: ThreadId) {
         let first = self.process_of(id).tid;
         let tid = self.thread(id).tid;
@@ -148,7 +148,7 @@ impl World {
         self.executed(id);
     }
 
-    /// The running thread makes the call `exit`.
+    /// Handles the `exit` system call of the running thread.
     pub(super) fn leave(&mut self, id: ThreadId) {
         let is_first = self.thread(id).tid == self.process_of(id).tid;
         let alone = self.siblings(id).is_empty();
@@ -158,7 +158,7 @@ impl World {
         }
         self.go_on(id);
         if is_first {
-            // The kernel tells of its end only when the last thread has ended.
+            // The kernel reports the leader's exit only after all other threads have exited.
             let tid = self.thread(id).tid;
             while doing(tid).is_some_and(|d| d.state != 'Z') {
                 std::thread::yield_now();
@@ -170,7 +170,8 @@ impl World {
         }
     }
 
-    /// The running thread ends its whole process: by the call `exit_group`, or by a signal.
+    /// Terminates and reaps the thread's process, for `exit_group` (`signal` is 0) or a fatal
+    /// signal. A negative `signal` means that the process has already been killed.
     pub(super) fn leave_with_all(&mut self, id: ThreadId, signal: i32) {
         if signal >= 0 {
             self.thread_mut(id).signal = signal;
@@ -180,7 +181,7 @@ impl World {
         self.reap(process);
     }
 
-    /// A thread has ended without having said so: its process was killed.
+    /// Handles a thread that terminated without calling `exit`, because its process was killed.
     pub(super) fn thread_ended(&mut self, id: ThreadId, exit: Exit) {
         let process = self.thread(id).process;
         let is_first = self.thread(id).tid == self.process_of(id).tid;
@@ -197,7 +198,8 @@ impl World {
         self.forget_thread(id);
     }
 
-    /// Wakes who waits for the end of a thread; the kernel has written the zero by now.
+    /// Wakes a futex waiter that is joining the thread. The kernel has already zeroed the
+    /// `CLONE_CHILD_CLEARTID` word.
     fn wake_joiners(&mut self, id: ThreadId) {
         let thread = self.thread(id);
         let (process, address) = (thread.process, thread.clear_tid_at);
@@ -211,7 +213,7 @@ impl World {
         }
     }
 
-    /// Waits for the end of all threads of a process that is ending.
+    /// Reaps all threads of an exiting process, the thread group leader last.
     fn reap(&mut self, process: ProcessId) {
         let first = self.processes[&process].tid;
         let mut exit = Exit::Signal(libc::SIGKILL);
@@ -248,7 +250,7 @@ impl World {
         self.nodes[node].stirred = true;
         self.nodes[node].active = true;
         match parent {
-            // The kernel has told the parent when we heard of it.
+            // The kernel notified the parent when the tracer reaped the process.
             Some(parent) if self.is_alive(parent) => {
                 self.signal_arrived(parent, libc::SIGCHLD);
                 if self.processes[&parent].actions.get(libc::SIGCHLD) == Action::Ignore {
@@ -265,7 +267,7 @@ impl World {
         }
     }
 
-    /// Kills all processes of a node and waits until they are gone.
+    /// Kills and reaps all processes of a node.
     pub(super) fn end_family(&mut self, node: usize) {
         self.nodes[node].main = None;
         loop {
@@ -293,7 +295,7 @@ impl World {
         self.processes.get(&id).is_some_and(|p| p.ended.is_none())
     }
 
-    /// Nobody will ask for this process any more.
+    /// Removes a process that will no longer be waited for, and releases its ID.
     pub(crate) fn forget_process(&mut self, id: ProcessId) {
         if let Some(process) = self.processes.remove(&id) {
             self.ids.release(process.tid);
@@ -309,7 +311,7 @@ impl World {
         self.schedule.remove(id);
         let process = self.process_mut(thread.process);
         process.threads.remove(&id);
-        // A process keeps its first thread's id until its parent has asked.
+        // The leader's ID stays in use until the parent has waited for the process.
         if thread.tid != process.tid {
             self.ids.release(thread.tid);
         }
@@ -334,12 +336,12 @@ fn wait_uninterrupted(tid: Tid) -> Waited {
     }
 }
 
-/// A newborn thread stops by itself before its first instruction.
+/// Waits for the stop that a new tracee enters automatically before its first instruction.
 fn wait_for_first_stop(tid: Tid) {
     let _stop = wait_uninterrupted(tid);
 }
 
-/// Waits for the end of a thread that is ending; other stops on the way do not matter any more.
+/// Waits for an exiting thread to terminate, resuming it from any stops along the way.
 fn wait_for_end(tid: Tid) -> Waited {
     loop {
         match wait_uninterrupted(tid) {

@@ -1,4 +1,4 @@
-//! Executable files: which of them take chance from the processor itself.
+//! Detects executables that read random numbers directly from the CPU.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -7,20 +7,20 @@ use std::os::unix::fs::MetadataExt;
 
 use crate::raw::trace::Tid;
 
-/// The name of `std::random_device` in programs compiled from C++; its default in GNU's library
-/// asks the processor first. A member's name follows, which begins with its length; the blank
-/// tells this constant from it, because Splitbrain's reference nodes are in this binary.
+/// The mangled name of C++'s `std::random_device`, which prefers the CPU's generator in libstdc++.
+/// In a symbol, the length of a member name follows. The trailing space keeps this constant from
+/// matching itself, because Splitbrain's reference nodes run from this binary.
 const NAME: &[u8] = b"St13random_device ";
 
-/// Larger files are interpreters, which do not use it.
+/// Size limit for scanning. Larger files are assumed to be interpreters that do not use it.
 const MOST_BYTES: u64 = 32 << 20;
 
-/// What is known of executable files, by device, number and time.
+/// Cached scan results, keyed by the executable's device, inode number and modification time.
 #[derive(Debug, Default)]
 pub(super) struct Images(BTreeMap<(u64, u64, i64), bool>);
 
 impl Images {
-    /// Whether the program of this process uses `std::random_device`.
+    /// Returns whether the executable of this process uses `std::random_device`.
     pub(super) fn asks_processor(&mut self, tid: Tid) -> bool {
         let path = format!("/proc/{tid}/exe");
         let Ok(metadata) = fs::metadata(&path) else {

@@ -1,9 +1,9 @@
-//! Calls that a waiting thread makes for us, where its descriptors cannot be looked at from
-//! outside.
+//! Injects system calls into a waiting tracee whose file descriptors the tracer cannot poll
+//! directly.
 //!
-//! Containers forbid `pidfd_getfd` by default. A thread that is stopped in a call can make another
-//! one first: its registers are changed, it runs to the end of that call, and goes back to before
-//! its own.
+//! Containers forbid `pidfd_getfd` by default. A tracee that is stopped in a system call can run
+//! another one first: the tracer rewrites its registers, runs it until that call returns, and
+//! rewinds it to just before the original call.
 
 use super::World;
 use super::table::ThreadId;
@@ -11,8 +11,8 @@ use crate::filter;
 use crate::raw::trace::{self, Stop, Tid, Waited};
 
 impl World {
-    /// Lets a thread that is stopped in a call make another one, which must not wait. Its own call
-    /// is made again when it goes on. `None` when the thread is gone.
+    /// Runs a non-blocking system call in a thread that is stopped in another one, and returns the
+    /// result. The original call restarts when the thread resumes. Returns `None` if it is gone.
     pub(crate) fn inject(&mut self, id: ThreadId, number: i64, args: [u64; 6]) -> Option<i64> {
         let thread = self.thread(id);
         let (tid, own, at_call) = (thread.tid, thread.registers, thread.at_call);
@@ -39,7 +39,7 @@ impl World {
         Some(result)
     }
 
-    /// From before a call to its beginning.
+    /// Runs a rewound thread from the system call instruction to the call's entry or seccomp stop.
     fn rewind_to(&mut self, id: ThreadId, number: i64) -> Option<()> {
         let tid = self.thread(id).tid;
         if filter::traps(number) {
@@ -51,7 +51,7 @@ impl World {
         }
     }
 
-    /// Waits for this stop; a signal on the way is kept for later.
+    /// Waits for the `wanted` stop. A signal that arrives first is saved for later delivery.
     fn expect(&mut self, id: ThreadId, wanted: Stop, go: fn(Tid, i32)) -> Option<()> {
         let tid = self.thread(id).tid;
         loop {

@@ -1,19 +1,19 @@
-//! Processes under one clock.
+//! Runs traced processes under one virtual clock.
 //!
-//! - `table`: what is known of nodes, processes and threads.
-//! - `turns`: a thread's turn, from its going on to its next wait.
-//! - `waits`: parking threads and letting them go on.
-//! - `effort`: processor time.
-//! - `family`: births, programs and deaths.
-//! - `images`: which programs take chance from the processor.
-//! - `inject`: calls that a waiting thread makes for us.
-//! - `sites`: calls that are answered where they are made.
+//! - `table`: state of nodes, processes and threads.
+//! - `turns`: a thread's time slice, from resuming until it next blocks.
+//! - `waits`: parking and waking threads.
+//! - `effort`: CPU time accounting.
+//! - `family`: clone, exec and exit.
+//! - `images`: detection of executables that use the CPU's random number generator.
+//! - `inject`: system call injection into waiting threads.
+//! - `sites`: system calls that are handled at their call site.
 //! - `shutdown`: the grace period at the end of a run.
-//! - `signals`: what a signal does to who waits.
+//! - `signals`: signal delivery and its effect on blocked threads.
 //! - `stdio`: stdin, stdout and stderr of nodes.
-//! - `time`: the world's clock, processes' own, and timers.
-//! - `begin`: programs' memory before their first instruction.
-//! - `trouble`: threads that spin or that the kernel makes wait.
+//! - `time`: the global clock, per-process clocks and timers.
+//! - `begin`: program startup and initial memory setup.
+//! - `trouble`: threads that spin or block in the kernel.
 
 mod begin;
 mod effort;
@@ -50,14 +50,15 @@ use crate::raw::watch::{TICK_MS, Ticker};
 use crate::standins::StandIns;
 use table::{Node, Process, ProcessId, State, Thread, ThreadId, TimerKey};
 
-/// [`World::run`] returns at least this often.
+/// Real time in milliseconds after which [`World::run`] returns, even if threads are runnable.
 const TURN_MS: u64 = 50;
 
-/// More output than this is not kept until its node waits.
+/// Limit on the output that is buffered while waiting for a node to block.
 const FLOOD_BYTES: usize = 4 << 20;
 
-/// Processes under one clock. All its calls must come from the thread that made it, because the
-/// kernel lets only that thread trace them; and that thread stays on one processor while it lives.
+/// A set of traced processes that share one virtual clock. Only the creating thread may use it,
+/// because `ptrace` accepts requests only from the tracer thread. That thread is pinned to one CPU
+/// for the lifetime of the world.
 ///
 /// ```text
 /// start ──► run ──► events ──► (decide) ──► send, kill, pause ... ──► run ──► ... ──► advance
@@ -65,7 +66,7 @@ const FLOOD_BYTES: usize = 4 << 20;
 pub struct World {
     pub(crate) settings: Settings,
     pub(crate) now_ns: TimeNs,
-    /// When it began, by the machine's clock.
+    /// Real time at which the world was created.
     pub(crate) begun_ns: i128,
     pub(crate) nodes: Vec<Node>,
     pub(crate) processes: BTreeMap<ProcessId, Process>,
@@ -85,14 +86,14 @@ pub struct World {
     next_start_ns: TimeNs,
     /// The `errno` of a system call that failed because the tracer ran out of a resource.
     exhausted: Cell<Option<i32>>,
-    /// A turn was so long that somebody who waits may be able to go on.
+    /// Set after a long time slice, during which a waiting thread may have become runnable.
     looks_for_others: bool,
-    /// For reading pipes.
+    /// Scratch buffer for reading pipes.
     buffer: Box<[u8]>,
-    /// Ticks since the world began, and when to return to the caller at the latest.
+    /// Ticks since the world was created. `run` returns when this reaches `return_at_tick`.
     ticks: u64,
     return_at_tick: u64,
-    /// The thread that had the processor when that happened, and still has it.
+    /// The thread that was running when `run` last returned, and is still running.
     interrupted: Option<ThreadId>,
     watched: trouble::Watched,
     ticker: Ticker,
@@ -100,19 +101,19 @@ pub struct World {
     same_thread: PhantomData<*const ()>,
 }
 
-/// How much a world had to do.
+/// Statistics about the tracer's work.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Figures {
-    /// System calls that were looked at.
+    /// Number of system calls intercepted.
     pub traps: u64,
-    /// Turns that threads had.
+    /// Number of time slices that threads ran.
     pub turns: u64,
-    /// Threads that were born.
+    /// Number of threads created.
     pub threads: u64,
 }
 
 impl World {
-    /// A world of which nobody knows whether it can start anything.
+    /// Creates a world without probing for `ptrace` support.
     pub(crate) fn untried(settings: Settings, nodes: usize) -> Result<Self, Error> {
         let failed = |what: &str| {
             let what = what.to_owned();
@@ -162,24 +163,24 @@ impl World {
         })
     }
 
-    /// Starts a node's program; its first process, in a session of its own. It runs with the next
-    /// [`World::run`]. What a former process of this node left is gone by then.
+    /// Starts a node's program in a new session, after killing any processes that the node still
+    /// has. The program does not run until [`World::run`] is called.
     ///
     /// # Errors
-    /// [`Error::Start`] when the program cannot be executed, [`Error::Unavailable`] when this
-    /// machine does not allow to trace it, [`Error::Setup`] when it is out of a resource.
+    /// Returns [`Error::Start`] if the program cannot be executed, [`Error::Unavailable`] if this
+    /// machine does not allow tracing, or [`Error::Setup`] if the process cannot be set up.
     pub fn start(&mut self, node: usize, command: &Command) -> Result<(), Error> {
         self.kill(node);
         self.launch(node, command)
     }
 
-    /// The directory of the files that programs open in place of those of `/proc`.
+    /// Returns the directory of the stubs for `/proc` files, or `None` if it cannot be created.
     pub fn stand_ins(&mut self) -> Option<std::path::PathBuf> {
         self.standins.directory()
     }
 
-    /// Kills all processes of a node. No event follows; what it wrote to stdout and was not told by
-    /// now is lost.
+    /// Kills all processes of a node without emitting an exit event. Any stdout output that has not
+    /// been reported yet is discarded.
     pub fn kill(&mut self, node: usize) {
         self.drain(node);
         self.end_family(node);
@@ -194,7 +195,7 @@ impl World {
         node.paused = false;
     }
 
-    /// Files that a node wrote outside its own directory are told if they are still there.
+    /// Records a source of nondeterminism if an unconfined node left files outside its directory.
     fn note_what_it_left(&mut self, node: usize) {
         let written = std::mem::take(&mut self.nodes[node].left_outside);
         if let Some(left) = written
@@ -210,18 +211,18 @@ impl World {
         }
     }
 
-    /// From now on no thread of the node runs. Its timers run on.
+    /// Stops scheduling the node's threads. Its timers keep running.
     pub fn pause(&mut self, node: usize) {
         self.nodes[node].paused = true;
     }
 
-    /// Lets a paused node go on.
+    /// Resumes a paused node.
     pub fn resume(&mut self, node: usize) {
         self.nodes[node].paused = false;
     }
 
-    /// Changes a node's clocks, from this time on and across its restarts. If a process is ahead of
-    /// it, and so has seen its clock already, they change where that one is.
+    /// Skews a node's clocks from `from_ns` onward, including across restarts. If the world or one
+    /// of the node's processes is already past that time, the skew starts at the latest such time.
     pub fn skew(&mut self, node: usize, skew: Skew, from_ns: TimeNs) {
         let mine = self.processes.values().filter(|p| p.node == node);
         let seen_ns = mine.map(|p| p.local_ns).max().unwrap_or(0);
@@ -229,9 +230,9 @@ impl World {
         self.nodes[node].clock.set(skew, from_ns);
     }
 
-    /// Lets threads run, one at a time, until none can go on at this time; appends what they did.
-    /// Returns [`Progress::Unfinished`] when that takes long, so that a caller can look at its
-    /// signals.
+    /// Runs threads one at a time until none is runnable at the current virtual time, and appends
+    /// the resulting events. Returns [`Progress::Unfinished`] if this takes too long, so that the
+    /// caller can check for signals.
     pub fn run(&mut self, events: &mut Vec<Event>) -> Progress {
         self.ticker.begin();
         let progress = self.run_for_a_while(events);
@@ -273,25 +274,25 @@ impl World {
         }
     }
 
-    /// When something happens by itself, if nothing arrives before.
+    /// Returns the virtual time at which the next timer expires, in nanoseconds.
     #[must_use]
     pub fn next_deadline_ns(&self) -> Option<TimeNs> {
         self.timers.next_ns()
     }
 
-    /// The world's time.
+    /// Returns the current virtual time in nanoseconds.
     #[must_use]
     pub fn now_ns(&self) -> TimeNs {
         self.now_ns
     }
 
-    /// How exactly this run repeats, as far as is known by now.
+    /// Returns the determinism level of the run so far.
     #[must_use]
     pub fn level(&self) -> Level {
         self.ledger.level()
     }
 
-    /// What was noticed.
+    /// Returns the diagnostics recorded so far.
     #[must_use]
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
@@ -313,13 +314,13 @@ impl World {
         result.ok()
     }
 
-    /// How much there was to do.
+    /// Returns statistics about the tracer's work.
     #[must_use]
     pub fn figures(&self) -> Figures {
         self.figures
     }
 
-    /// What nodes did since it was last told, in the order of nodes.
+    /// Appends the output and exit events that have not been reported yet, in node order.
     fn tell(&mut self, events: &mut Vec<Event>) {
         for index in 0..self.nodes.len() {
             if !std::mem::take(&mut self.nodes[index].active) {
@@ -347,7 +348,7 @@ impl World {
         }
     }
 
-    /// What a node wrote is kept until it waits, unless that is very much.
+    /// Reports the output of nodes that have buffered `FLOOD_BYTES` or more without blocking.
     fn tell_of_floods(&mut self, events: &mut Vec<Event>) {
         for index in 0..self.nodes.len() {
             let time_ns = self.node_time_ns(index);
@@ -379,7 +380,7 @@ impl World {
         &self.threads[&id]
     }
 
-    /// A thread that is known to be there.
+    /// Returns a thread that is known to exist. Panics otherwise.
     pub(crate) fn thread_mut(&mut self, id: ThreadId) -> &mut Thread {
         self.threads
             .get_mut(&id)
@@ -405,12 +406,12 @@ impl World {
         self.process_of(id).node
     }
 
-    /// Whether descriptors of the thread's process can be looked at from outside.
+    /// Returns whether the tracer can poll the process's file descriptors directly.
     pub(crate) fn looks_from_outside(&self, id: ThreadId) -> bool {
         self.abilities.looks_from_outside && !self.process_of(id).looks_from_inside
     }
 
-    /// Whether another thread of its process could run.
+    /// Returns whether another thread of the same process is runnable.
     pub(crate) fn has_ready_sibling(&self, id: ThreadId) -> bool {
         let process = self.thread(id).process;
         let is_sibling = |other: ThreadId| self.thread(other).process == process;

@@ -10,8 +10,8 @@ impl World {
     /// Closes every node's stdin and runs the nodes until they have exited. Gives up after `grace`
     /// of virtual time, or of real time without an exit. Passes their output to `on_event`.
     ///
-    /// The world's time and its ledger are restored afterwards, so they describe the run alone.
-    /// The only thing left to do with the world is to kill the remaining nodes.
+    /// Virtual time and the ledger are restored afterward, so they exclude the grace period. After
+    /// this call, the world should be used only to kill the remaining nodes.
     pub fn shut_down(&mut self, grace: Duration, mut on_event: impl FnMut(Event)) {
         let (now_ns, ledger) = (self.now_ns, self.ledger.clone());
         for node in 0..self.nodes.len() {

@@ -1,4 +1,4 @@
-//! What a signal does to who gets it.
+//! Signal delivery and its effect on blocked threads.
 
 use super::World;
 use super::table::{ProcessId, Resume, Sender, State, ThreadId, Wait};
@@ -8,7 +8,7 @@ use crate::memory::Memory;
 use crate::model::signals::{Action, Effect, Waiting, bit, receiver};
 use crate::raw::trace::{self, SignalInfo};
 
-/// Where the parts stand of what is told of a signal.
+/// Byte offsets of the fields in a signal information structure.
 struct Layout {
     sender: usize,
     timer: usize,
@@ -16,7 +16,7 @@ struct Layout {
     times: usize,
 }
 
-/// In a `siginfo`.
+/// Field offsets in `siginfo_t`.
 const INFO: Layout = Layout {
     sender: 16,
     timer: 16,
@@ -24,7 +24,7 @@ const INFO: Layout = Layout {
     times: 32,
 };
 
-/// In a `signalfd_siginfo`.
+/// Field offsets in `signalfd_siginfo`.
 const DESCRIPTOR: Layout = Layout {
     sender: 12,
     timer: 24,
@@ -32,11 +32,11 @@ const DESCRIPTOR: Layout = Layout {
     times: 56,
 };
 
-/// What is told of a signal, in a `siginfo` and in a signalfd.
+/// Size of both `siginfo_t` and `signalfd_siginfo`.
 const SIGNAL_BYTES: u64 = 128;
 
 impl World {
-    /// The running thread is about to receive a signal.
+    /// Handles a signal-delivery stop of the running thread.
     pub(super) fn signal_stop(&mut self, id: ThreadId, signal: i32) {
         let thread = self.thread_mut(id);
         if signal == libc::SIGSTOP && thread.own_stops > 0 {
@@ -71,7 +71,8 @@ impl World {
         }
     }
 
-    /// Answers an instruction that faults because what it shows differs from run to run.
+    /// Emulates an instruction that is trapped because its result is nondeterministic. Returns
+    /// `false` if the fault has another cause.
     fn instruction_is_answered(&mut self, id: ThreadId) -> bool {
         let tid = self.thread(id).tid;
         let mut instructions = std::mem::take(&mut self.instructions);
@@ -88,8 +89,8 @@ impl World {
         after.is_some()
     }
 
-    /// The kernel has written to memory what it knows of a signal: what programs see comes in its
-    /// place.
+    /// Rewrites the signal information that the kernel has stored in the tracee's memory, replacing
+    /// real values with virtual ones.
     pub(super) fn put_sender_right(&mut self, id: ThreadId, sender: Sender, result: u64) {
         let (at, layout, count) = match sender {
             Sender::Info(at) => (at, &INFO, 1),
@@ -112,7 +113,7 @@ impl World {
             info[at..at + 4].copy_from_slice(&value.to_le_bytes());
         };
         let is_child = signal == libc::SIGCHLD && (1..=6).contains(&code);
-        // With SI_QUEUE the sender tells that itself, by the id that it sees.
+        // With `SI_QUEUE`, the sender fills in this field itself, using its virtual PID.
         if is_child || matches!(code, libc::SI_USER | libc::SI_TKILL) {
             put(
                 layout.sender,
@@ -129,7 +130,7 @@ impl World {
             put(layout.overrun, known.map_or(0, |timer| timer.overruns));
         }
         if is_child {
-            // What the child took of the real processor.
+            // Zero the child's real CPU times.
             info[layout.times..layout.times + 16].fill(0);
         }
     }
@@ -164,7 +165,7 @@ impl World {
             return;
         };
         let times = i32::try_from(times).unwrap_or(i32::MAX);
-        // A timer has one signal on its way at most; it is told how many more there were.
+        // A timer has at most one pending signal. Further expirations count as overruns.
         if trace::pending(tid) & bit(known.signal) != 0 {
             known.overruns = known.overruns.saturating_add(times);
             return;
@@ -187,7 +188,7 @@ impl World {
         }
     }
 
-    /// The thread with this real id.
+    /// Returns the thread with this real thread ID.
     pub(crate) fn thread_with(&self, tid: trace::Tid) -> Option<ThreadId> {
         self.threads
             .iter()
@@ -195,8 +196,9 @@ impl World {
             .map(|(id, _)| *id)
     }
 
-    /// The thread that gets a signal which is sent to its process; `None` when there is only one,
-    /// or all block it. The kernel would give it to whoever goes on first.
+    /// Chooses the thread that receives a process-directed signal, since the kernel would deliver
+    /// it to whichever thread runs first. Returns `None` for `SIGKILL`, for a single-threaded
+    /// process, or if all threads block the signal.
     pub(crate) fn receiver_of(&self, process: ProcessId, signal: i32) -> Option<ThreadId> {
         let known = &self.processes[&process];
         if known.threads.len() < 2 || signal == libc::SIGKILL {
@@ -214,7 +216,7 @@ impl World {
         )
     }
 
-    /// A signal has been sent to a process, or to the one of its threads that gets it.
+    /// Handles a signal that was sent to a process, or to the thread chosen as its receiver.
     pub(crate) fn signal_sent(
         &mut self,
         process: ProcessId,
@@ -230,7 +232,7 @@ impl World {
         }
     }
 
-    /// A signal has been sent to a process; whoever gets it may be waiting.
+    /// Handles a signal that was sent to a process, waking the receiving thread if necessary.
     pub(crate) fn signal_arrived(&mut self, process: ProcessId, signal: i32) {
         if signal == libc::SIGKILL {
             self.killed(process);
@@ -238,7 +240,7 @@ impl World {
         }
         let known = &self.processes[&process];
         let (node, one) = (known.node, known.threads.first().copied());
-        // Whoever looks at a signalfd may find it there.
+        // The signal may have made a signalfd readable.
         self.nodes[node].stirred = true;
         if let Some(to) = self.receiver_of(process, signal).or(one) {
             self.signal_disturbs(to, signal);
@@ -252,7 +254,7 @@ impl World {
         self.leave_with_all(id, -1);
     }
 
-    /// A thread gets a signal: if it waits, its wait may end.
+    /// Applies a signal to a waiting thread, which may interrupt or restart its system call.
     pub(crate) fn signal_disturbs(&mut self, id: ThreadId, signal: i32) {
         let Some(wait) = self.waits_for(id) else {
             return;
@@ -267,7 +269,7 @@ impl World {
                 Waiting::Restartable
             }
             Wait::Sleep | Wait::Io | Wait::Signal | Wait::Attempt => Waiting::Sleep,
-            // The kernel decides what becomes of its call.
+            // The kernel decides whether the system call is interrupted or restarted.
             Wait::Kernel | Wait::Room => {
                 self.make_ready(id, Resume::GoOn);
                 return;
@@ -279,7 +281,7 @@ impl World {
         if let Some(awaited) = self.awaited(id)
             && (effect != Effect::None || bit(signal) & awaited != 0)
         {
-            // The kernel knows what ends the call: it is asked when it is the thread's turn.
+            // Let the kernel determine the call's outcome when the thread is next scheduled.
             self.make_ready(id, Resume::Answer);
             return;
         }
@@ -301,7 +303,7 @@ impl World {
         }
     }
 
-    /// The thread waits again after a look: a signal that came before that disturbs it now.
+    /// Applies pending signals to a thread that has blocked again after retrying its system call.
     pub(super) fn signals_since(&mut self, id: ThreadId) {
         let pending = trace::pending(self.thread(id).tid);
         for signal in (1..=64).filter(|signal| bit(*signal) & pending != 0) {
@@ -309,7 +311,7 @@ impl World {
         }
     }
 
-    /// Whether it waits to read or write rather than to hear what can be read or written.
+    /// Returns whether the thread waits in a read, write or accept call, as opposed to a poll.
     fn is_transfer(&self, id: ThreadId) -> bool {
         matches!(
             self.thread(id).registers.call(),
@@ -323,7 +325,7 @@ impl World {
         )
     }
 
-    /// The signals that a thread blocks while the call in which it waits lasts.
+    /// Returns the thread's effective signal mask, taking its blocking system call into account.
     fn blocked_in_wait(&self, id: ThreadId) -> u64 {
         let mask = trace::signal_mask(self.thread(id).tid);
         if self.waits_for(id).is_none() {
@@ -333,7 +335,7 @@ impl World {
             .unwrap_or(mask & !self.awaited(id).unwrap_or(0))
     }
 
-    /// The signals that a call blocks while it lasts, if it brings a mask of its own.
+    /// Returns the temporary signal mask passed to the current system call, as in `ppoll`, if any.
     pub(crate) fn own_mask(&self, id: ThreadId) -> Option<u64> {
         let thread = self.thread(id);
         let memory = Memory(thread.tid);
@@ -348,8 +350,8 @@ impl World {
         (at != 0).then(|| memory.u64(at)).flatten()
     }
 
-    /// The signals that end the wait of a thread without being handled; `None` when it waits in a
-    /// call that has nothing to do with signals.
+    /// Returns the signals that end the thread's wait without running a handler, or `None` if its
+    /// system call neither waits for signals nor takes a signal mask.
     fn awaited(&self, id: ThreadId) -> Option<u64> {
         let thread = self.thread(id);
         match thread.registers.call() {
@@ -359,7 +361,7 @@ impl World {
         }
     }
 
-    /// An interrupted sleep says how much of it is left.
+    /// Writes the remaining time of an interrupted sleep to the tracee's memory.
     fn write_time_left(&self, id: ThreadId) {
         let thread = self.thread(id);
         let left_at = match thread.registers.call() {

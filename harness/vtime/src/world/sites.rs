@@ -1,4 +1,5 @@
-//! Calls that are answered where they are made: see `image/sites.rs`.
+//! Patches system call sites so that frequent calls are handled in the tracee, without a ptrace
+//! stop. See `image/sites.rs`.
 
 use super::World;
 use super::table::{State, ThreadId, Wait};
@@ -8,12 +9,12 @@ use crate::image::sites::{AREA_BYTES, COPY_BYTES};
 use crate::memory::Memory;
 use crate::raw::trace;
 
-/// A process that makes so few calls is not worth it.
+/// Number of patchable system calls that a process must make before patching is worthwhile.
 const FEW_CALLS: u32 = 32;
 
 impl World {
-    /// From now on the call that a thread is about to make is answered where it is made, if it can
-    /// be. Where schedules are explored, every call must be a stop.
+    /// Patches the site of the thread's current system call, if possible. Patching is disabled
+    /// during schedule exploration, which needs a stop at every intercepted call.
     pub(super) fn settle_in_place(&mut self, id: ThreadId) {
         let registers = self.thread(id).registers;
         let (call, after) = (registers.call(), registers.instruction());
@@ -28,7 +29,7 @@ impl World {
         }
         if !self.shares_memory(id) {
             let site_at = after.wrapping_sub(SITE_END);
-            // Code that is not known stays as it is.
+            // Unrecognized code is left unpatched.
             let _settled = self.settle(id, call, site_at);
         }
     }
@@ -53,7 +54,7 @@ impl World {
         trace::poke(memory.0, change.at, &change.code).then_some(())
     }
 
-    /// Has the thread map memory for copies.
+    /// Injects an `mmap` call that allocates an area for trampolines.
     fn map(&mut self, id: ThreadId, area: u64) -> Option<()> {
         const READ_WRITE_EXECUTE: u64 = 7;
         const PRIVATE_ANONYMOUS: u64 = 0x22;
@@ -63,7 +64,7 @@ impl World {
         (self.inject(id, libc::SYS_mmap, args) == Some(area.cast_signed())).then_some(())
     }
 
-    /// Whether the process uses its parent's memory until it executes a program.
+    /// Returns whether the process is a `vfork` child that still shares its parent's memory.
     fn shares_memory(&self, id: ThreadId) -> bool {
         let process = self.thread(id).process;
         let waits = State::Parked(Wait::Birth(process));

@@ -1,4 +1,4 @@
-//! Stdin, stdout and stderr of nodes.
+//! Pipes for each node's stdin, stdout and stderr.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -10,8 +10,8 @@ use super::World;
 use super::table::ThreadId;
 
 impl World {
-    /// Gives bytes to a node's stdin; what does not fit into its pipe waits here.
-    /// False when the node does not run or has closed its stdin.
+    /// Writes `bytes` to a node's stdin, buffering any that do not fit in the pipe. Returns `false`
+    /// if the node is not running or its stdin is closed.
     pub fn send(&mut self, node: usize, bytes: &[u8]) -> bool {
         let place = &mut self.nodes[node];
         if place.stdin.is_none() || place.stdin_ends {
@@ -22,19 +22,20 @@ impl World {
         self.nodes[node].stdin.is_some()
     }
 
-    /// How many bytes wait because a node does not read.
+    /// Returns the number of bytes buffered for a node's stdin, excluding those already in the
+    /// pipe.
     #[must_use]
     pub fn unread_bytes(&self, node: usize) -> usize {
         self.nodes[node].unsent.len()
     }
 
-    /// Ends a node's stdin after what was sent.
+    /// Closes a node's stdin once all buffered bytes have been written.
     pub fn close_stdin(&mut self, node: usize) {
         self.nodes[node].stdin_ends = true;
         self.feed(node);
     }
 
-    /// Moves what waits into the node's stdin, as far as there is room.
+    /// Writes buffered bytes to the node's stdin until none are left or the pipe is full.
     pub(super) fn feed(&mut self, node: usize) {
         let place = &mut self.nodes[node];
         let Some(stdin) = &mut place.stdin else {
@@ -61,7 +62,7 @@ impl World {
         }
     }
 
-    /// Whether this is where the node of a thread writes to us.
+    /// Returns whether `name` (`pipe:[inode]`) is the stdout or stderr pipe of the thread's node.
     pub(crate) fn is_output(&self, id: ThreadId, name: &[u8]) -> bool {
         let node = &self.nodes[self.node_of(id)];
         let files = [&node.stdout, &node.stderr].into_iter().flatten();
@@ -70,13 +71,13 @@ impl World {
             .any(|about| format!("pipe:[{}]", about.ino()).as_bytes() == name)
     }
 
-    /// Takes what a node wrote out of its pipes, so that it has room to write more.
+    /// Drains a node's stdout and stderr pipes, so that it can keep writing.
     pub(super) fn drain(&mut self, node: usize) {
         self.nodes[node].written = [true; 2];
         self.take_written(node);
     }
 
-    /// The same, from the pipes that are known to hold something.
+    /// Drains only the output pipes that are marked as readable in `written`.
     pub(super) fn take_written(&mut self, node: usize) {
         let place = &mut self.nodes[node];
         let [out, err] = std::mem::take(&mut place.written);
@@ -87,10 +88,10 @@ impl World {
     }
 }
 
-/// Room for what a pipe holds.
+/// Size of the read buffer, equal to the default capacity of a pipe.
 pub(super) const BUFFER_BYTES: usize = 1 << 16;
 
-/// Whether there was anything.
+/// Appends all available bytes to `into` and closes the pipe at EOF. Returns whether any were read.
 fn take_all(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8]) -> bool {
     let Some(file) = pipe else {
         return false;
@@ -104,7 +105,7 @@ fn take_all(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8]) -> 
             }
             Ok(count) => {
                 into.extend_from_slice(&buffer[..count]);
-                // A pipe that gave less than asked for is empty.
+                // A short read means that the pipe is now empty.
                 if count < buffer.len() {
                     break;
                 }

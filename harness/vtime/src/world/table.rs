@@ -1,4 +1,4 @@
-//! What is known of nodes, processes and threads.
+//! The tracer's state for each node, process and thread.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
@@ -18,258 +18,258 @@ use crate::model::looks::Looks;
 use crate::model::signals::Actions;
 use crate::raw::trace::Tid;
 
-/// A thread of this world; never given twice.
+/// Identifier of a thread within a `World`. Never reused.
 pub(crate) type ThreadId = u32;
-/// A process of this world; never given twice.
+/// Identifier of a process within a `World`. Never reused.
 pub(crate) type ProcessId = u32;
 
-/// A thread.
+/// A traced thread.
 pub(crate) struct Thread {
     pub(crate) tid: Tid,
     pub(crate) process: ProcessId,
     pub(crate) state: State,
-    /// What it does when it is its turn.
+    /// Action to take when the thread is next scheduled.
     pub(crate) resume: Resume,
-    /// As they were when it stopped for its latest call.
+    /// Registers saved on entry to the most recent intercepted system call.
     pub(crate) registers: Registers,
-    /// Whether it is stopped at the beginning of that call; else it is before it.
+    /// Whether the thread is stopped at entry to that call, rather than before the instruction.
     pub(crate) at_call: bool,
-    /// Whether the next call that it makes is to be let pass.
+    /// Whether to pass the next intercepted system call straight to the kernel.
     pub(crate) let_pass: bool,
-    /// How much of its latest call, a long write, is done.
+    /// Bytes written so far, if the current system call is a large write.
     pub(crate) written: u64,
-    /// Until when its latest call waits.
+    /// Deadline of the current wait, in virtual time.
     pub(crate) until_ns: Option<TimeNs>,
-    /// What ends its wait for a descriptor; nothing when only a look at the call can tell.
+    /// File descriptors that can end the wait. If empty, the call itself must be rechecked.
     pub(crate) watched: Vec<Watched>,
-    /// Its end of a named pipe, until somebody has the other one.
+    /// The thread's end of a FIFO, held while `open` waits for the other end to be opened.
     pub(crate) opened: Option<i32>,
-    /// What to put right when its call is done.
+    /// Fixups to apply when the current system call returns.
     pub(crate) amend: Amend,
-    /// Where the kernel writes a zero and wakes who waits for it when the thread ends.
+    /// The `clear_child_tid` address, which is zeroed and woken as a futex on thread exit.
     pub(crate) clear_tid_at: u64,
-    /// The signal that it gets when it goes on.
+    /// Signal to deliver when the thread resumes, or 0 for none.
     pub(crate) signal: i32,
-    /// Signals that it gets because it was chosen among the threads of its process.
+    /// Mask of process-directed signals that this thread was chosen to receive.
     pub(crate) sent_to_process: u64,
-    /// Stops of ours that are still on their way.
+    /// Number of `SIGSTOP` signals sent by the tracer that are still pending.
     pub(crate) own_stops: u32,
-    /// How often it was taken off the processor because the kernel made it wait.
+    /// Number of times the tracer has interrupted the thread. Determines the retry backoff.
     pub(crate) forced: u32,
     /// The CPU time of its process when it was last preempted for computing, in ticks of 10 ms.
     pub(crate) preempted_at_ticks: Option<u64>,
     /// Number of time slices of long computations in which it read a clock.
     pub(crate) slices_with_clock_reads: u32,
-    /// Whether it has used up a whole turn since it last waited for anything but a futex.
+    /// Whether the thread has used up a time slice since it last blocked, ignoring futex waits.
     pub(crate) is_busy: bool,
-    /// How many turns the world had had when that happened last, if it was for that.
+    /// The global time slice count when the thread was last parked to retry a blocked call.
     pub(crate) tried_at_turn: Option<u64>,
 }
 
-/// What a wait waits for.
+/// A file descriptor that a parked thread is waiting on.
 pub(crate) struct Watched {
-    /// Its number in the process.
+    /// The descriptor's number in the tracee.
     pub(crate) fd: i32,
-    /// The events that end the wait.
+    /// The `poll` events that end the wait.
     pub(crate) events: i16,
-    /// A second descriptor for it, held as the kernel would hold it during the call.
+    /// The tracer's duplicate, which keeps the file open as the kernel would during the call.
     pub(crate) descriptor: Rc<OwnedFd>,
 }
 
-/// Where a thread is.
+/// Scheduling state of a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum State {
-    /// It has the processor.
+    /// Currently running.
     Running,
-    /// It could have it.
+    /// Runnable and waiting to be scheduled.
     Ready,
-    /// It waits.
+    /// Blocked for the given reason.
     Parked(Wait),
-    /// It has ended, but stays a zombie until the rest of its process has.
+    /// Exited, but remains a zombie until the other threads of its process exit.
     Zombie,
 }
 
-/// What a thread waits for.
+/// The reason that a thread is parked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Wait {
-    /// A wake-up of its futex.
+    /// Waiting for a futex wake.
     Futex,
-    /// Time.
+    /// Sleeping until a deadline.
     Sleep,
-    /// A descriptor.
+    /// Waiting for a file descriptor to become ready.
     Io,
-    /// Room in a pipe or a socket, in a call that the kernel makes.
+    /// Waiting for buffer space in a pipe or socket, after a write blocked in the kernel.
     Room,
-    /// Something that others hold, or have not sent yet: it tries again.
+    /// Waiting for a resource such as a lock or a message. The call is retried.
     Attempt,
-    /// A child's end.
+    /// Waiting for a child to exit.
     Child,
-    /// A signal.
+    /// Waiting for a signal.
     Signal,
-    /// The world's clock, because its own is ahead.
+    /// Waiting for the global clock to catch up with the process's local time.
     Ahead,
-    /// Its vfork child's program or end.
+    /// Waiting for the given `vfork` child to exec or exit.
     Birth(ProcessId),
-    /// Another try, because the kernel made it wait for something that is not modelled.
+    /// Waiting to resume after being preempted or blocking in a call that is not modeled.
     Kernel,
 }
 
-/// How a thread goes on.
+/// The way in which a thread resumes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Resume {
-    /// From where it is.
+    /// Continue from the current stop.
     GoOn,
-    /// With another look at the call that it waits in.
+    /// Handle the system call that the thread blocked in again.
     Answer,
 }
 
-/// What is put right at the end of a call.
+/// Fixups to apply when a system call returns.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Amend {
-    /// Arguments as the program had given them.
+    /// Original values of the arguments that the tracer replaced.
     pub(crate) args: [Option<u64>; 6],
-    /// What a positive result is replaced by.
+    /// Replacement for a positive return value.
     pub(crate) result: Option<i64>,
-    /// An `int` of the program's memory, where the kernel has written something else.
+    /// Address and value of an `int` to write to tracee memory if the call succeeds.
     pub(crate) memory: Option<(u64, i32)>,
-    /// Where the kernel writes who sent a signal.
+    /// Location of signal information whose sender ID must be virtualized.
     pub(crate) sender: Option<Sender>,
-    /// The kernel has written what it knows of a file.
+    /// Whether the call returns file metadata that must be virtualized.
     pub(crate) metadata: bool,
 }
 
-/// Where who sent a signal stands in memory.
+/// Address in tracee memory of a structure that identifies a signal's sender.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sender {
-    /// In a `siginfo`.
+    /// A `siginfo_t`.
     Info(u64),
-    /// In what was read from a signalfd.
+    /// A buffer of `signalfd_siginfo` records read from a signalfd.
     Descriptor(u64),
 }
 
-/// A process.
+/// A traced process.
 pub(crate) struct Process {
     pub(crate) node: usize,
-    /// Its first thread.
+    /// Real thread ID of the thread group leader.
     pub(crate) tid: Tid,
     pub(crate) parent: Option<ProcessId>,
     pub(crate) threads: BTreeSet<ThreadId>,
-    /// Its process group and session, by virtual id.
+    /// Virtual process group ID. The `session` ID is also virtual.
     pub(crate) group: i32,
     pub(crate) session: i32,
-    /// For a look at its descriptors; none where that is forbidden.
+    /// A pidfd for duplicating the process's file descriptors, or `None` if unavailable.
     pub(crate) handle: Option<OwnedFd>,
-    /// Whether it, or who made it, has a descriptor that tells nothing when looked at from outside.
+    /// Whether polling must happen in the tracee, because it or an ancestor created a signalfd.
     pub(crate) looks_from_inside: bool,
-    /// Its own time: the world's, and what it did since.
+    /// Local virtual time, which runs ahead of the global clock as the process does work.
     pub(crate) local_ns: TimeNs,
     pub(crate) cpu_ns: TimeNs,
-    /// What its clock page holds; `None` without a page.
+    /// Last known contents of the clock page, or `None` if the process has no clock page.
     pub(crate) page: Option<Moment>,
     pub(crate) page_bases: [u64; 12],
     pub(crate) sites: Sites,
     pub(crate) entropy: Entropy,
     pub(crate) actions: Actions,
     pub(crate) looks: Looks,
-    /// Whether it has ever given way, and so may do it again where it is not seen.
+    /// Whether the process has ever yielded, and so may yield again without a ptrace stop.
     pub(crate) gives_way: bool,
-    /// What stands behind descriptors that are timers.
+    /// The process's timerfds, by file descriptor number.
     pub(crate) timer_fds: BTreeMap<i32, TimerFd>,
-    /// POSIX timers by id.
+    /// POSIX timers, by timer ID.
     pub(crate) posix_timers: BTreeMap<i32, PosixTimer>,
     pub(crate) next_timer: i32,
-    /// How it ended, once it has; until its parent has asked.
+    /// Exit status, kept from the time the process exits until its parent reaps it.
     pub(crate) ended: Option<Exit>,
 }
 
-/// Which calls of a process are answered where they are made.
+/// State of system call site patching for one process.
 #[derive(Clone, Default)]
 pub(crate) struct Sites {
-    /// How often it made a call that could be.
+    /// Number of intercepted system calls that were candidates for patching.
     pub(crate) calls: u32,
-    /// Sites that were looked at.
+    /// Sites already considered for patching, by the address after the system call instruction.
     pub(crate) seen: BTreeSet<u64>,
-    /// Where the next copy goes, for each area.
+    /// Address of the next free trampoline slot, by area.
     pub(crate) next: BTreeMap<u64, u64>,
 }
 
-/// A timer with a descriptor.
+/// A timer created by `timerfd_create`.
 pub(crate) struct TimerFd {
-    /// A second descriptor for it; none where that is forbidden.
+    /// The tracer's duplicate of the file descriptor, or `None` if it cannot be duplicated.
     pub(crate) descriptor: Option<Rc<OwnedFd>>,
-    /// What it is, so that another with its number is not taken for it.
+    /// Identity of the underlying file, used to detect reuse of the descriptor number.
     pub(crate) identity: Option<String>,
 }
 
-/// A timer made by `timer_create`.
+/// A timer created by `timer_create`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PosixTimer {
     pub(crate) clock: i32,
     pub(crate) signal: i32,
-    /// Handed to the signal's handler.
+    /// The `sigev_value` passed to the signal handler.
     pub(crate) value: u64,
-    /// The thread that gets it, if not the process; by virtual id.
+    /// Virtual ID of the thread to signal, or `None` to signal the process.
     pub(crate) thread: Option<i32>,
     pub(crate) overruns: i32,
 }
 
-/// What a timer belongs to.
+/// The owner of an entry in the timer queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum TimerKey {
-    /// The deadline of a thread that waits.
+    /// The deadline of a parked thread.
     Thread(ThreadId),
     /// A timerfd.
     Descriptor(ProcessId, i32),
-    /// `setitimer` and `alarm`.
+    /// The timer shared by `setitimer` and `alarm`.
     Alarm(ProcessId),
-    /// `timer_create`.
+    /// A POSIX timer created by `timer_create`.
     Posix(ProcessId, i32),
 }
 
-/// A place for a program and its family.
+/// A node: one program and its process tree. The entry persists across restarts.
 #[derive(Default)]
 pub(crate) struct Node {
     pub(crate) starts: u32,
-    /// Processes begun in this start.
+    /// Number of processes created since the node last started.
     pub(crate) processes: u32,
     pub(crate) main: Option<ProcessId>,
-    /// Keeps its namespaces, if it has any.
+    /// The init process that keeps the node's namespaces alive, if it has any.
     pub(crate) init: Option<sandbox::Init>,
-    /// Whether it cannot leave files outside its directory.
+    /// Whether the node is prevented from leaving files outside its directory.
     pub(crate) is_confined: bool,
     pub(crate) stdin: Option<File>,
     pub(crate) unsent: VecDeque<u8>,
     pub(crate) stdin_ends: bool,
     pub(crate) stdout: Option<File>,
     pub(crate) stderr: Option<File>,
-    /// Read while it ran, not yet told.
+    /// Output that has been read from stdout but not yet reported.
     pub(crate) out: BytesMut,
     pub(crate) err: BytesMut,
     pub(crate) paused: bool,
     pub(crate) clock: NodeClock,
-    /// Where its first process began, without links.
+    /// Initial working directory of the main process, with symlinks resolved.
     pub(crate) directory: PathBuf,
-    /// The path of that directory inside its sandbox, if the sandbox has its own mounts.
+    /// Path of that directory inside the sandbox, if the sandbox has its own mounts.
     pub(crate) mount_point: Option<PathBuf>,
     /// CPU time spent without system calls and not yet reported, in ticks of 10 ms.
     pub(crate) computed_ticks: u64,
-    /// Whether the caller is waiting for its output. See `World::set_awaited`.
+    /// Whether the caller is waiting for the node's output. See `World::set_awaited`.
     pub(crate) is_awaited: bool,
-    /// Files outside of it that it wrote, and may have removed again.
+    /// Files that the node wrote outside its directory. Some may have been deleted since.
     pub(crate) left_outside: BTreeSet<PathBuf>,
-    /// What it has seen of files.
+    /// Virtual metadata of the files that the node has observed.
     pub(crate) files: Files,
-    /// Something happened that may let one of its waits end.
+    /// Whether something has happened that may unblock one of the node's threads.
     pub(crate) stirred: bool,
-    /// It may have something to tell.
+    /// Whether the node may have events to report.
     pub(crate) active: bool,
-    /// Whether something is in its stdout, and in its stderr.
+    /// Whether the stdout and stderr pipes, respectively, may have data to read.
     pub(crate) written: [bool; 2],
     pub(crate) ended: Option<Exit>,
 }
 
 impl Node {
-    /// Returns the path by which its programs reach its directory.
+    /// Returns the path of the node's directory as its processes see it.
     pub(crate) fn inner_directory(&self) -> &Path {
         self.mount_point.as_ref().unwrap_or(&self.directory)
     }

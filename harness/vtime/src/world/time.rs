@@ -1,4 +1,4 @@
-//! The world's clock, processes' own, and timers.
+//! The global virtual clock, per-process local time, and timer expiration.
 
 use super::World;
 use super::table::{ProcessId, ThreadId, TimerKey, Wait};
@@ -11,8 +11,8 @@ use crate::model::timers::Expired;
 use crate::raw::descriptors::tick;
 
 impl World {
-    /// Moves the clock to `time_ns`, if that is not in the past. Nothing that was due between is
-    /// skipped, it happens late; so go to [`World::next_deadline_ns`] at most.
+    /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.
+    /// Timers due before `time_ns` fire late, so do not advance past [`World::next_deadline_ns`].
     pub fn advance_to(&mut self, time_ns: TimeNs) {
         self.now_ns = self.now_ns.max(time_ns);
         for Expired { key, times } in self.timers.expire(self.now_ns) {
@@ -37,7 +37,7 @@ impl World {
             return;
         };
         if look::identity(process.tid, fd) != timer.identity {
-            // It was closed; its number is nobody's, or another's.
+            // The timerfd was closed. Its number is now unused or refers to another file.
             self.timers.clear(TimerKey::Descriptor(id, fd));
             self.process_mut(id).timer_fds.remove(&fd);
             return;
@@ -50,7 +50,7 @@ impl World {
         self.nodes[node].stirred = true;
     }
 
-    /// A thread of the process that is stopped in a call, and can make another one for us.
+    /// Finds a thread of `process` that is parked in a system call and can run an injected call.
     fn one_that_waits(&self, process: ProcessId) -> Option<ThreadId> {
         let waits = |id: &&ThreadId| {
             let wait = self.waits_for(**id);
@@ -62,32 +62,33 @@ impl World {
         self.processes[&process].threads.iter().find(waits).copied()
     }
 
-    /// When a node's output of this moment was written.
+    /// Returns the timestamp for output that the node has just written.
     pub(super) fn node_time_ns(&self, node: usize) -> TimeNs {
         let main = self.nodes[node].main.and_then(|id| self.processes.get(&id));
         let latest = self.now_ns + self.settings.lookahead_ns;
         main.map_or(self.now_ns, |p| p.local_ns.clamp(self.now_ns, latest))
     }
 
-    /// Whether the thread's process is so far ahead of the world that it must wait.
+    /// Returns whether the thread's process is ahead of the global clock by more than the
+    /// lookahead.
     pub(crate) fn is_ahead(&self, id: ThreadId) -> bool {
         self.process_of(id).local_ns > self.now_ns + self.settings.lookahead_ns
     }
 
-    /// The process reads a clock.
+    /// Charges the thread's process for one clock read and returns its new local time.
     pub(crate) fn read_clock(&mut self, id: ThreadId) -> TimeNs {
         self.spend(id, READ_NS);
         self.process_of(id).local_ns
     }
 
-    /// The process does something for so long.
+    /// Advances the local time and CPU time of the thread's process by `ns`.
     pub(crate) fn spend(&mut self, id: ThreadId, ns: TimeNs) {
         let process = self.process_of_mut(id);
         process.local_ns += ns;
         process.cpu_ns += ns;
     }
 
-    /// A look at descriptors that found nothing: a program that only does that must see time pass.
+    /// Charges virtual time for an empty poll, so that busy-waiting advances the clock.
     pub(crate) fn spend_on_idle_look(&mut self, id: ThreadId) {
         let price_ns = self.process_of_mut(id).looks.price_ns();
         self.spend(id, price_ns);
@@ -97,18 +98,18 @@ impl World {
         self.nodes[self.node_of(id)].clock
     }
 
-    /// When the wait that begins now ends, if it lasts so long by the node's clock.
+    /// Returns the deadline of a wait that starts now and lasts `lasting_ns` on the node's clock.
     pub(crate) fn after_ns(&self, id: ThreadId, lasting_ns: u64) -> TimeNs {
         let real_ns = self.clock_of(id).lasting_ns(lasting_ns);
         self.process_of(id).local_ns.saturating_add(real_ns)
     }
 
-    /// When a clock of the node will show this.
+    /// Returns the virtual time at which the node's `clock` will read `shown_ns`.
     pub(crate) fn when_shown_ns(&self, id: ThreadId, clock: i32, shown_ns: u64) -> TimeNs {
         self.clock_of(id).when_shown_ns(Kind::of(clock), shown_ns)
     }
 
-    /// What a clock shows to this thread.
+    /// Returns the current value of `clock` as the thread sees it.
     pub(crate) fn shown_ns(&self, id: ThreadId, clock: i32) -> u64 {
         let process = self.process_of(id);
         match Kind::of(clock) {
@@ -118,7 +119,7 @@ impl World {
         }
     }
 
-    /// Learns from the clock page how often the process has read its clock.
+    /// Updates the process's local time, CPU time and empty poll count from its clock page.
     pub(super) fn read_page(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
         let clock = self.clock_of(id);
@@ -130,12 +131,12 @@ impl World {
             process.looks.continue_from(looks_in_vain);
             let shown_ns = ns.saturating_sub(process.local_ns);
             process.cpu_ns += shown_ns;
-            // The page knows nothing of drift, and a clock must not fall behind what it showed.
+            // The page ignores drift, and a clock must not fall behind a value it has returned.
             process.local_ns += clock.lasting_ns(shown_ns);
         }
     }
 
-    /// Tells the clock page the process's time.
+    /// Writes the process's current time and clock offsets to its clock page, if they changed.
     pub(super) fn write_page(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
         let Some(known) = self.process_of(id).page else {
@@ -154,11 +155,11 @@ impl World {
         }
     }
 
-    /// What the clock page holds while this thread has the processor.
+    /// Returns the state that the clock page must hold while this thread runs.
     pub(super) fn moment(&self, id: ThreadId) -> Moment {
         let (thread, process) = (self.thread(id), self.process_of(id));
         let shown = |real| self.ids.to_virtual(real).unwrap_or(real);
-        // Only copies of ours read the ids.
+        // Only the trampolines of patched call sites read the IDs.
         let asks = !process.sites.next.is_empty();
         Moment {
             local_ns: process.local_ns,
@@ -174,13 +175,13 @@ impl World {
         }
     }
 
-    /// What the clock page adds to the process's time, for each clock.
+    /// Returns the offsets that the clock page adds to local time, indexed by clock ID.
     pub(super) fn page_bases(&self, id: ThreadId) -> [u64; 12] {
         let local_ns = self.process_of(id).local_ns;
         let [wall, monotonic] = [libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC]
             .map(|clock| self.shown_ns(id, clock).wrapping_sub(local_ns));
-        // Processor time differs by more whenever the world's clock moves; the page leaves it to
-        // the system call.
+        // The offset of CPU time changes whenever the global clock advances, so the page falls back
+        // to the system call for CPU clocks.
         std::array::from_fn(|clock| match Kind::of(i32::try_from(clock).unwrap_or(0)) {
             Kind::Wall => wall,
             Kind::Monotonic => monotonic,

@@ -1,7 +1,7 @@
-//! Threads that spin, and threads that the kernel makes wait for something that is not modelled.
+//! Handles threads that spin or that block in the kernel in a way that is not modeled.
 //!
-//! Processor time decides, not the machine's clock: a busy machine must not look like a spinning
-//! program.
+//! Spinning is detected by CPU time rather than wall-clock time, so that a loaded machine is not
+//! mistaken for a spinning program.
 
 use std::fmt;
 use std::rc::Rc;
@@ -16,11 +16,11 @@ use crate::raw::descriptors::borrow;
 use crate::raw::trace::{self, Stop, Waited};
 use crate::raw::watch::{Doing, TICK_MS, doing};
 
-/// A thread is looked at after so many ticks without a call.
+/// Interval, in ticks, between checks on a thread that runs without stopping.
 const PATIENCE_TICKS: u32 = 5;
 
-/// So much processor time (in ticks) may pass without a call before a thread is said to spin:
-/// first, and once it has been said.
+/// CPU time, in ticks, that a thread may use without a stop before it is preempted. The lower
+/// `SPIN_AGAIN_TICKS` applies once the thread is known to spin.
 const SPIN_TICKS: u64 = 30;
 const SPIN_AGAIN_TICKS: u64 = 2;
 
@@ -29,11 +29,11 @@ const SPIN_AGAIN_TICKS: u64 = 2;
 /// deadline in real time also meets it here.
 const SPIN_NS: TimeNs = SPIN_AGAIN_TICKS * TICK_MS * 1_000_000;
 
-/// The kernel is asked again after this, doubling, up to [`RETRY_MOST_NS`].
+/// Initial delay before a blocked call is retried. The delay doubles up to [`RETRY_MOST_NS`].
 const RETRY_NS: TimeNs = 1_000_000;
 const RETRY_MOST_NS: TimeNs = 1_000_000_000;
 
-/// What was seen of the running thread since its last stop.
+/// Samples of the running thread's state, taken since its last stop.
 #[derive(Debug, Default)]
 pub(super) struct Watched {
     ticks: u32,
@@ -42,11 +42,11 @@ pub(super) struct Watched {
 }
 
 impl World {
-    /// Some milliseconds have passed in which the running thread did not stop.
+    /// Handles a watchdog tick that arrived while waiting for the running thread to stop.
     pub(super) fn tick(&mut self, id: ThreadId, watched: &mut Watched) {
         self.ticks += 1;
         watched.ticks += 1;
-        // It may be waiting for room in its stdout.
+        // The thread may be blocked on a full stdout or stderr pipe.
         let node = self.node_of(id);
         self.drain(node);
         self.reap_what_an_execution_ended(id);
@@ -65,7 +65,7 @@ impl World {
         }
         match seen.state {
             'Z' | 'X' => self.leave_with_all(id, -1),
-            // What waits for the disk (D) goes on by itself, and nobody sees how long that took.
+            // A disk wait (state D) ends on its own, and the tracee cannot observe its duration.
             'S' if before == Some(seen) => self.kernel_made_it_wait(id),
             'R' => {
                 let limit = if has_spun {
@@ -82,8 +82,9 @@ impl World {
         }
     }
 
-    /// Interrupts a thread that only computes, and lets virtual time pass. The arguments are the
-    /// first and the last sample of its CPU time in this time slice.
+    /// Interrupts a CPU-bound thread and, unless it can resume deterministically, charges it
+    /// virtual time. The arguments are the first and last samples of its CPU time in this time
+    /// slice.
     fn preempt(&mut self, id: ThreadId, first_ticks: u64, last_ticks: u64) {
         let node = self.node_of(id);
         let known_ns = self.process_of(id).local_ns;
@@ -94,8 +95,8 @@ impl World {
         if !self.take_off(id) {
             return;
         }
-        // A thread that reads the clock may be busy-waiting for a point in time. It sees time
-        // pass, so this is no endless loop.
+        // A thread that reads the clock may be busy-waiting for a deadline. It sees time pass, so
+        // this does not count as an endless loop.
         let has_looked = self.process_of(id).local_ns != known_ns;
         if !has_looked {
             self.nodes[node].computed_ticks += ticks;
@@ -120,9 +121,9 @@ impl World {
         self.park(id, Wait::Kernel, Some(until_ns));
     }
 
-    /// A thread that has filled a pipe or a socket waits until somebody reads; whether the kernel
-    /// makes it wait depends only on what was written and read before. False when it is another
-    /// wait.
+    /// Parks a thread that is blocked writing to a full pipe or socket. Whether such a write blocks
+    /// depends only on earlier reads and writes, so it is deterministic. Returns `false` if the
+    /// thread is blocked for another reason.
     fn waits_for_room(&mut self, id: ThreadId) -> bool {
         let tid = self.thread(id).tid;
         let Some(blocked) = Blocked::of(tid).filter(Blocked::is_for_room) else {
@@ -176,7 +177,7 @@ impl World {
         self.park(id, Wait::Kernel, Some(until_ns));
     }
 
-    /// It is time to ask the kernel again, unless nobody did anything since.
+    /// Retries a blocked call, or postpones it again if no thread has run since the last attempt.
     pub(super) fn try_again(&mut self, id: ThreadId) {
         if self.thread(id).tried_at_turn == Some(self.figures.turns) {
             self.try_later(id);
@@ -185,7 +186,8 @@ impl World {
         }
     }
 
-    /// Stops the running thread wherever it is. False when it stopped by itself meanwhile.
+    /// Interrupts the running thread with `SIGSTOP`. Returns `false` if it exited or stopped for
+    /// another reason first, in which case that event has been handled.
     fn take_off(&mut self, id: ThreadId) -> bool {
         let tid = self.thread(id).tid;
         let process = self.process_of(id).tid;
@@ -216,11 +218,11 @@ impl World {
     }
 }
 
-/// The call in which the kernel makes a thread wait.
+/// The system call in which a thread is blocked, as reported by `/proc/{tid}/syscall`.
 struct Blocked {
     call: Sysno,
     fd: i32,
-    /// What stands behind the descriptor; nothing when the call has none.
+    /// Target of `/proc/{tid}/fd/{fd}`, or `None` if the first argument is not an open descriptor.
     file: Option<String>,
 }
 
@@ -248,7 +250,7 @@ impl Blocked {
 impl fmt::Display for Blocked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.file {
-            // The number in `pipe:[123]` is another one each time.
+            // Omit the inode number in `pipe:[123]`, which varies between runs.
             Some(file) => {
                 let file = file.split(":[").next().unwrap_or(file);
                 write!(f, "{}({file})", self.call.name())

@@ -1,4 +1,4 @@
-//! A thread's turn: from its going on to its next wait.
+//! Runs a thread for one time slice and handles its ptrace stops.
 
 use super::World;
 use super::table::{Amend, Resume, State, ThreadId, Wait};
@@ -10,11 +10,12 @@ use crate::memory::Memory;
 use crate::model::schedule::FAIR_CALLS;
 use crate::raw::trace::{self, Stop, Waited};
 
-/// What a call costs in a turn without any wait: who only makes calls must see time pass.
+/// Virtual time charged per system call when a thread is descheduled without blocking, so that a
+/// loop of system calls advances the clock.
 const CALL_NS: TimeNs = 200;
 
 impl World {
-    /// Lets a thread run until it waits, gives way or ends.
+    /// Runs a thread until it blocks, yields or exits.
     pub(super) fn turn(&mut self, id: ThreadId) {
         self.figures.turns += 1;
         self.stir(id);
@@ -28,7 +29,7 @@ impl World {
         self.watch(id);
     }
 
-    /// Follows a thread that has the processor.
+    /// Handles stops until the thread is no longer running or `return_at_tick` is reached.
     pub(super) fn watch(&mut self, id: ThreadId) {
         let mut watched = std::mem::take(&mut self.watched);
         while self.is_running(id) {
@@ -51,7 +52,7 @@ impl World {
         }
     }
 
-    /// The running thread has stopped.
+    /// Dispatches a ptrace stop of the running thread.
     pub(super) fn stopped(&mut self, id: ThreadId, stop: Stop) {
         if !matches!(stop, Stop::Ended(_)) {
             self.read_page(id);
@@ -70,7 +71,7 @@ impl World {
     fn called(&mut self, id: ThreadId) {
         self.figures.traps += 1;
         let Some(registers) = trace::registers(self.thread(id).tid) else {
-            // It was killed while it stopped; its end comes next.
+            // The thread was killed while stopped. The next wait reports its exit.
             return;
         };
         let thread = self.thread_mut(id);
@@ -85,10 +86,10 @@ impl World {
         }
     }
 
-    /// Answers the call that the thread is about to make; `again` when it has waited in it.
+    /// Handles the thread's current system call. `again` is set if it already blocked in this call.
     fn answer(&mut self, id: ThreadId, again: bool) {
         let answer = calls::answer(self, id, again);
-        // The call may have been its end: a signal to itself, or to its node's first process.
+        // The call may have killed the thread by signaling it or its node's main process.
         if !self.is_running(id) {
             return;
         }
@@ -129,25 +130,26 @@ impl World {
         }
     }
 
-    /// Returns whether a futex wake ends the turn. The waiter may be ready and not yet asleep.
+    /// Returns whether a futex wake ends the time slice. The waiter may be ready and not yet
+    /// asleep.
     ///
-    /// This models the wake-up preemption of Linux. Without it, a thread that releases and retakes
-    /// a lock in a busy loop, such as Python's GIL, holds the lock at the end of every turn and
-    /// starves the threads that wait for it.
+    /// This models Linux's wake-up preemption. Without it, a thread that releases and reacquires a
+    /// lock such as Python's GIL in a busy loop holds the lock at the end of every time slice and
+    /// starves the waiters.
     fn yields_to_woken(&self, id: ThreadId) -> bool {
         let thread = self.thread(id);
         thread.is_busy && thread.registers.call() == libc::SYS_futex && !self.is_ahead(id)
     }
 
-    /// Gives a stopped call its result; the kernel will not make it.
+    /// Sets the return value of the intercepted system call and makes the kernel skip the call.
     pub(crate) fn set_result(&mut self, id: ThreadId, value: i64) {
         let thread = self.thread_mut(id);
         thread.registers.set_result(value);
         trace::set_registers(thread.tid, &thread.registers);
     }
 
-    /// Lets the kernel make the call. Where others must have their turn, that is when it is done:
-    /// what the call finds was looked at just now.
+    /// Lets the kernel execute the system call. Any context switch is deferred until the call
+    /// returns, because another thread could invalidate the checks that were just made for it.
     pub(super) fn make_call(&mut self, id: ThreadId) {
         let thread = self.thread_mut(id);
         let is_amended = thread.amend != Amend::default();
@@ -163,7 +165,8 @@ impl World {
 
     fn spend_on_long_turn(&mut self, id: ThreadId, calls: u32) {
         self.spend(id, u64::from(calls) * CALL_NS);
-        // What another waits for may have been done in this turn, and others are always ready.
+        // This slice may have unblocked another thread. Check now, as the run queue may never
+        // empty.
         self.looks_for_others |= calls >= FAIR_CALLS;
         self.thread_mut(id).is_busy |= calls >= FAIR_CALLS;
     }
@@ -186,7 +189,7 @@ impl World {
         self.park(id, Wait::Ahead, Some(local_ns));
     }
 
-    /// Lets the thread go on from where it is stopped.
+    /// Updates the clock page and resumes the thread, delivering its pending signal, if any.
     pub(super) fn go_on(&mut self, id: ThreadId) {
         self.write_page(id);
         let thread = self.thread_mut(id);
@@ -199,13 +202,13 @@ impl World {
         trace::go_on_to_call_end(self.thread(id).tid, 0);
     }
 
-    /// The end of a call that was let pass.
+    /// Handles the syscall-exit stop of a call that was passed to the kernel.
     fn call_done(&mut self, id: ThreadId) {
         self.put_right(id);
         self.go_on_or_give_way(id);
     }
 
-    /// Puts arguments and result of a call right, at its end.
+    /// Applies the thread's `Amend` fixups to the arguments and results of a completed system call.
     pub(super) fn put_right(&mut self, id: ThreadId) {
         let thread = self.thread_mut(id);
         let amend = std::mem::take(&mut thread.amend);

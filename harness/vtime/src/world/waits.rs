@@ -1,4 +1,4 @@
-//! Parking threads, and letting them go on.
+//! Parks and wakes threads.
 
 use std::os::fd::AsRawFd;
 
@@ -11,7 +11,7 @@ use crate::raw::descriptors::which_have_events;
 use crate::raw::trace;
 
 impl World {
-    /// Takes the processor from a thread, which waits from now on.
+    /// Parks a thread on `wait`, with an optional deadline in virtual time.
     pub(crate) fn park(&mut self, id: ThreadId, wait: Wait, until_ns: Option<TimeNs>) {
         let thread = self.thread_mut(id);
         thread.state = State::Parked(wait);
@@ -34,7 +34,7 @@ impl World {
         }
     }
 
-    /// Lets a thread take its turn when it comes.
+    /// Cancels the thread's deadline and adds the thread to the run queue.
     pub(crate) fn make_ready(&mut self, id: ThreadId, resume: Resume) {
         self.timers.clear(TimerKey::Thread(id));
         let thread = self.thread_mut(id);
@@ -46,13 +46,13 @@ impl World {
         self.schedule.add(id);
     }
 
-    /// Ends the call in which a thread waits, with this result.
+    /// Completes the system call that a thread is parked in with `result`, and makes it runnable.
     pub(crate) fn end_wait(&mut self, id: ThreadId, result: i64) {
         self.set_result(id, result);
         self.make_ready(id, Resume::GoOn);
     }
 
-    /// Sends a thread back before the call in which it waits; it will make it again.
+    /// Rewinds a parked thread so that it restarts its system call, and makes it runnable.
     pub(super) fn redo_call(&mut self, id: ThreadId) {
         let thread = self.thread_mut(id);
         let call = thread.registers.call();
@@ -62,7 +62,7 @@ impl World {
         self.make_ready(id, Resume::GoOn);
     }
 
-    /// What a thread waits for, if it does.
+    /// Returns the reason that a thread is parked, or `None` if it is not parked.
     pub(crate) fn waits_for(&self, id: ThreadId) -> Option<Wait> {
         match self.threads.get(&id)?.state {
             State::Parked(wait) => Some(wait),
@@ -70,7 +70,7 @@ impl World {
         }
     }
 
-    /// The waiting thread's time is over.
+    /// Handles the expiration of a parked thread's deadline.
     pub(super) fn wait_is_over(&mut self, id: ThreadId) {
         let Some(wait) = self.waits_for(id) else {
             return;
@@ -100,8 +100,8 @@ impl World {
         }
     }
 
-    /// Looks at whoever waits for a descriptor or a child in a node where something happened.
-    /// False when nobody can go on.
+    /// Wakes threads whose wait for I/O, a child or a resource is over, checking only nodes with
+    /// recent activity. Returns whether any thread was woken.
     pub(super) fn wake_whoever_can_go_on(&mut self) -> bool {
         for node in 0..self.nodes.len() {
             self.feed(node);
@@ -140,8 +140,8 @@ impl World {
         any
     }
 
-    /// Threads of nodes where something happened, that wait for a child, or for a descriptor at
-    /// which there is something. Notes which nodes have written something, too.
+    /// Returns the parked threads worth rechecking in nodes with recent activity: those that watch
+    /// a ready file descriptor or none at all. Also records which output pipes are readable.
     fn whose_wait_may_end(&mut self) -> Vec<ThreadId> {
         let mut asked = Vec::new();
         let active = |(index, node): (usize, &Node)| node.active.then_some(index);
@@ -184,7 +184,7 @@ impl World {
         waiting.into_iter().filter(ready).collect()
     }
 
-    /// Something happened in this thread's node.
+    /// Marks the thread's node as having activity, and catches its process up to the global clock.
     pub(crate) fn stir(&mut self, id: ThreadId) {
         let node = self.node_of(id);
         self.nodes[node].stirred = true;

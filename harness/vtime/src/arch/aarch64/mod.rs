@@ -1,4 +1,4 @@
-//! 64-bit ARM. Reads of its counter can be trapped from Linux 6.12 on.
+//! AArch64 support. Trapping counter reads requires Linux 6.12 or later.
 
 pub(super) mod instructions;
 pub(crate) mod page;
@@ -12,7 +12,7 @@ pub(crate) const SYSCALL: [u8; 4] = 0xd400_0001_u32.to_le_bytes();
 pub(crate) const CODE_ALIGNMENT: usize = 4;
 pub(crate) const IS_CODE_COHERENT: bool = false;
 
-/// None of them exists. -1 is left out: it is the number of a call that was skipped.
+/// Placeholder numbers for system calls that AArch64 lacks. -1 is reserved for skipped calls.
 #[expect(non_upper_case_globals, reason = "the names are libc's")]
 pub(crate) mod legacy {
     pub(crate) const SYS_access: i64 = -2;
@@ -33,7 +33,8 @@ pub(crate) mod legacy {
     pub(crate) const SYS_unlink: i64 = -17;
 }
 
-/// Nothing is needed: a switch between threads that differ in their faults writes one register.
+/// No-op on AArch64, where switching between threads with different trap settings costs only one
+/// register write.
 pub(crate) mod faults {
     #[derive(Debug)]
     pub(crate) struct Faults;
@@ -49,8 +50,8 @@ pub(crate) mod faults {
     pub(crate) fn allow() {}
 }
 
-/// One entry of `/proc/cpuinfo`: what every processor of this family has. Implementer 0 is
-/// reserved for software, so that no program tunes itself to a model.
+/// Returns a `/proc/cpuinfo` entry with only baseline features. Implementer 0 is reserved for
+/// software use, so programs do not tune themselves to a CPU model.
 pub(crate) fn cpuinfo(cpu: u32, _cpus: u32, mhz: u64) -> String {
     format!(
         "processor\t: {cpu}\nBogoMIPS\t: {mhz}.00\nFeatures\t: fp asimd\n\

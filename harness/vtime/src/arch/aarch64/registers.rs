@@ -1,7 +1,7 @@
 //! The registers of a stopped thread.
 //!
-//! `x0` is the first argument of a call, and then its result. The kernel takes the call's number
-//! from `x8` when it is entered, and keeps it in a register set of its own.
+//! `x0` holds the first argument on system call entry and the result on exit. The kernel reads the
+//! system call number from `x8` on entry and stores it in a separate register set.
 #![expect(unsafe_code, reason = "libc's structure has no default")]
 
 use std::io;
@@ -16,10 +16,10 @@ use crate::raw::trace::{Tid, ask};
 const GENERAL: usize = 1;
 const SYSTEM_CALL: usize = 0x404;
 
-/// With this number the kernel skips a call, and does not restart it.
+/// System call number that makes the kernel skip the call and not restart it.
 const NO_CALL: i32 = -1;
 
-/// Registers of a stopped thread, with the names that system calls give them.
+/// Registers of a stopped thread, accessed by their role in the system call ABI.
 #[derive(Clone, Copy)]
 pub(crate) struct Registers {
     general: user_regs_struct,
@@ -44,7 +44,7 @@ impl Registers {
         transfer_set(request, tid, SYSTEM_CALL, &mut self.call)
     }
 
-    /// The number of the call it is about to make.
+    /// Returns the number of the pending system call.
     pub(crate) fn call(&self) -> i64 {
         i64::from(self.call)
     }
@@ -57,14 +57,14 @@ impl Registers {
         self.general.regs[index] = value;
     }
 
-    /// Puts an argument back at the end of its call; the first has become the result.
+    /// Restores an argument at system call exit. Skips the first, because `x0` holds the result.
     pub(crate) fn restore_arg(&mut self, index: usize, value: u64) {
         if index > 0 {
             self.set_arg(index, value);
         }
     }
 
-    /// Makes another call of the one it is about to make. `x8` stays: the program may use it again.
+    /// Replaces the pending system call. Preserves `x8`, which the program may reuse.
     pub(crate) fn set_call(&mut self, number: i64) {
         self.call = number as i32;
     }
@@ -73,24 +73,24 @@ impl Registers {
         self.general.regs[0].cast_signed()
     }
 
-    /// Skips the call and gives it this result.
+    /// Skips the system call and sets its return value.
     pub(crate) fn set_result(&mut self, value: i64) {
         self.call = NO_CALL;
         self.replace_result(value);
     }
 
-    /// Gives another result to a call that has been made.
+    /// Overwrites the return value of a completed system call.
     pub(crate) fn replace_result(&mut self, value: i64) {
         self.general.regs[0] = value.cast_unsigned();
     }
 
-    /// Whether the signal for which it has stopped came before its call had done anything. The
-    /// kernel has then gone back before the call already.
+    /// Returns whether, at a signal stop, the system call was interrupted before it had any effect.
+    /// In that case the kernel has already rewound `pc` to the `svc`.
     pub(crate) fn was_interrupted(&self, memory: Memory) -> bool {
         memory.bytes(self.general.pc) == Some(SYSCALL)
     }
 
-    /// Goes back before the call, so that it will be made when the thread goes on.
+    /// Rewinds `pc` so that the thread makes system call `number` when it resumes.
     pub(crate) fn redo(&mut self, number: i64) {
         self.call_from(self.general.pc - SYSCALL.len() as u64, number);
     }
@@ -107,14 +107,14 @@ impl Registers {
         self.general.pc
     }
 
-    /// Leaves the call that it is in, if any, and makes this one by the instruction at `at`.
+    /// Cancels any current system call and sets up call `number` using the `svc` at `at`.
     pub(crate) fn call_from(&mut self, at: u64, number: i64) {
         self.general.pc = at;
         self.general.regs[8] = number.cast_unsigned();
         self.call = NO_CALL;
     }
 
-    /// Ends the instruction at which it stands, which writes to this register; 31 is none.
+    /// Writes `value` to `register` and advances `pc`. Register 31 (`xzr`) discards the value.
     pub(super) fn complete_instruction(&mut self, register: usize, value: u64) {
         if let Some(register) = self.general.regs.get_mut(register) {
             *register = value;

@@ -1,4 +1,4 @@
-//! Sites of system calls that are answered in place: see `image/sites.rs`.
+//! Patches system call sites so that calls are handled in the tracee. See `image/sites.rs`.
 //!
 //! ```text
 //! before:  mov x8, #172       svc #0    ret
@@ -7,18 +7,18 @@
 //!            +-- mov x8, #172 ---+- page -+
 //! ```
 //!
-//! `svc` itself must stay: threads that wait in it are sent back there to make calls for us.
+//! The `svc` must stay intact, because blocked threads are rewound to it to run injected calls.
 
 use super::SYSCALL;
 use crate::image::sites::Change;
 
-/// What is looked at of a site: `svc`, and the instruction before it.
+/// Size of a site: the `svc` and the preceding instruction.
 pub(crate) const SITE_BYTES: usize = 8;
 
-/// How far behind its beginning the `svc` ends.
+/// Offset from the start of a site to the end of its `svc`.
 pub(crate) const SITE_END: u64 = 8;
 
-/// The calls that can be answered in place, at least at times.
+/// System calls that can, at least in some cases, be handled in the tracee.
 pub(crate) const CALLS: &[i64] = &[
     libc::SYS_getpid,
     libc::SYS_gettid,
@@ -33,26 +33,26 @@ pub(crate) const CALLS: &[i64] = &[
 
 pub(crate) const CODE: &[u8] = include_bytes!("sites.bin");
 
-/// Where in a copy the branches to the `svc` and behind it stand.
+/// Trampoline offsets of the branches to the `svc` and to the instruction after it.
 const MAKE_AT: usize = 0x24;
 const MADE_AT: usize = 0x30;
 
 const MIB: u64 = 1 << 20;
 
-/// How far `b` reaches in each direction.
+/// Range of the `b` instruction in each direction, in bytes.
 const REACH: u64 = 128 * MIB;
 
-/// Instructions that do the same at any address, each as a mask and what it leaves.
+/// Position-independent instructions, as pairs of a mask and the expected masked value.
 const MOVABLE: [(u32, u32); 4] = [
-    (0x7f80_0000, 0x5280_0000), // mov of a number
-    (0x7fe0_ffe0, 0x2a00_03e0), // mov of a register
+    (0x7f80_0000, 0x5280_0000), // mov (immediate)
+    (0x7fe0_ffe0, 0x2a00_03e0), // mov (register)
     (0xffff_fc00, 0x9340_7c00), // sxtw
-    (0xbfc0_0000, 0xb940_0000), // ldr from a register and an offset
+    (0xbfc0_0000, 0xb940_0000), // ldr (base register plus immediate offset)
 ];
 
-/// Where the copies for a site stand; `None` when no area is near enough. One is above programs at
-/// fixed low addresses, one below those that the kernel places at two thirds of the address space,
-/// and one above libraries, in the gap of 128 MiB below the stack. The space has 39 to 48 bits.
+/// Returns the trampoline area for a site, or `None` if none is in branch range. There are three:
+/// above executables at fixed low addresses, below the PIE base at two thirds of the address space,
+/// and above shared libraries in the 128 MiB gap below the stack. Addresses have 39 to 48 bits.
 pub(crate) fn area(site_at: u64) -> Option<u64> {
     let top = site_at.checked_next_power_of_two()?.max(1 << 39);
     let placed = top / 3 * 2 / MIB * MIB;
@@ -62,8 +62,8 @@ pub(crate) fn area(site_at: u64) -> Option<u64> {
         .find(|area| area.abs_diff(site_at) < REACH)
 }
 
-/// How to change a site that holds these bytes, with a copy at `copy_at`; `None` when it is another
-/// kind of site, or too far away.
+/// Builds the patch for a site that contains `bytes`, with its trampoline at `copy_at`. Returns
+/// `None` if the instructions are unsupported or the trampoline is out of range.
 pub(crate) fn change(
     _call: i64,
     site_at: u64,
@@ -89,7 +89,7 @@ pub(crate) fn change(
     })
 }
 
-/// `b`; `None` when it does not reach.
+/// Encodes a `b` instruction, or returns `None` if the target is out of range.
 fn branch(from: u64, to: u64) -> Option<[u8; 4]> {
     let words = (to.wrapping_sub(from) >> 2) as u32 & 0x03ff_ffff;
     (from.abs_diff(to) < REACH).then_some((0x1400_0000 | words).to_le_bytes())

@@ -1,24 +1,24 @@
-//! What `cpuid` tells programs: what the processor tells, without what would make a run its own.
+//! Masks sources of nondeterminism in `cpuid` results.
 //!
-//! Some instructions cannot be trapped, and their results differ from run to run; programs use them
-//! only where `cpuid` says that they are there.
+//! Some nondeterministic instructions cannot be trapped. Programs normally use them only if `cpuid`
+//! advertises them, so their feature bits are cleared.
 
 use std::arch::x86_64::CpuidResult;
 
-/// Leaf 1, ecx: numbers by chance, from the processor itself.
+/// Leaf 1, ecx: hardware random numbers.
 const RDRAND: u32 = 1 << 30;
-/// Leaf 7, ebx: the same.
+/// Leaf 7, ebx: hardware random seeds.
 const RDSEED: u32 = 1 << 18;
-/// Leaf 7, ebx: transactions, which fail when something happens on the machine.
+/// Leaf 7, ebx: transactional memory. Aborts depend on host activity.
 const HLE_AND_RTM: u32 = 1 << 4 | 1 << 11;
-/// Leaf 7, ecx: waits that last until something happens on the machine.
+/// Leaf 7, ecx: user-mode waits, whose duration depends on host activity.
 const WAITPKG: u32 = 1 << 5;
-/// Leaf 7, ecx: the number of the processor, without asking the system.
+/// Leaf 7, ecx: reads the CPU number without a system call.
 const RDPID: u32 = 1 << 22;
-/// Leaf 1, ebx: the id of the processor on which the program happens to run.
+/// Leaf 1, ebx: the ID of the CPU that executes the instruction.
 const INITIAL_APIC_ID: u32 = 0xff << 24;
 
-/// What a program sees at this leaf and subleaf.
+/// Returns the masked result that a tracee sees for `leaf` and `subleaf`.
 pub(super) fn answer(leaf: u32, subleaf: u32, real: CpuidResult) -> CpuidResult {
     let mut shown = real;
     match (leaf, subleaf) {
@@ -30,9 +30,9 @@ pub(super) fn answer(leaf: u32, subleaf: u32, real: CpuidResult) -> CpuidResult 
             shown.ebx &= !(RDSEED | HLE_AND_RTM);
             shown.ecx &= !(WAITPKG | RDPID);
         }
-        // The processor's id again, as a longer number, in each part of the topology.
+        // The x2APIC ID, which is reported at every topology level.
         (0xb | 0x1f, _) => shown.edx = 0,
-        // And as other makers tell it, with the core and the memory that it belongs to.
+        // AMD's extended APIC ID, core ID and node ID.
         (0x8000_001e, _) => {
             shown.eax = 0;
             shown.ebx &= !0xff;
@@ -54,7 +54,7 @@ mod tests {
         edx: u32::MAX,
     };
 
-    /// The bits that are hidden, when the processor has all.
+    /// Returns the bits that are cleared when the CPU reports all bits as set.
     fn hidden(leaf: u32, subleaf: u32) -> [u32; 4] {
         let shown = answer(leaf, subleaf, FULL);
         [shown.eax, shown.ebx, shown.ecx, shown.edx].map(|register| !register)

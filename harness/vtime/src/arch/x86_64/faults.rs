@@ -1,9 +1,9 @@
-//! `rdtsc` and `cpuid` fault in the tracer too, as they do in the programs that it traces.
+//! Makes `rdtsc` and `cpuid` fault in the tracer too, to match its tracees.
 //!
-//! Whether they fault is a setting of the processor, which the kernel changes whenever it switches
-//! between threads that differ in it. In a virtual machine each change is an exit to the host, and
-//! the four of a stop cost four times as much as the rest of it. Where the tracer itself uses one
-//! of these instructions, to read a clock for example, a signal handler allows them again.
+//! Faulting is a CPU setting that the kernel rewrites on every context switch between threads that
+//! differ in it. In a virtual machine each write causes a VM exit, and the four writes per ptrace
+//! stop cost four times as much as the rest of the stop. If the tracer itself executes one of these
+//! instructions, for example to read a clock, a `SIGSEGV` handler turns faulting off.
 #![expect(
     unsafe_code,
     reason = "prctl and signal handlers have no safe form in std"
@@ -15,28 +15,28 @@ use std::sync::OnceLock;
 
 use libc::{c_int, c_ulong};
 
-/// `arch_prctl`: whether `cpuid` is allowed.
+/// `arch_prctl` codes that get and set whether `cpuid` is enabled.
 const GET_CPUID: u64 = 0x1011;
 pub(super) const SET_CPUID: u64 = 0x1012;
 
 thread_local! {
-    /// Whether this thread has a [`Faults`], and whether the instructions fault now.
+    /// Whether this thread holds a [`Faults`], and whether faulting is currently on.
     static IS_WANTED: Cell<bool> = const { Cell::new(false) };
     static IS_ON: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The action of `SIGSEGV` before ours.
+/// The previous `SIGSEGV` action.
 static FORMER: OnceLock<libc::sigaction> = OnceLock::new();
 
-/// While it lives, [`renew`] makes the instructions fault in this thread. A child process inherits
-/// that but not the handler, so the thread must call [`allow`] before it starts one.
+/// A guard that lets [`renew`] turn faulting on in this thread. A spawned program inherits the
+/// setting but not the handler, so the thread must call [`allow`] before it spawns one.
 #[derive(Debug)]
 pub(crate) struct Faults(PhantomData<*const ()>);
 
 impl Faults {
     pub(crate) fn begin() -> Self {
         FORMER.get_or_init(|| {
-            // SAFETY: zeroed structures are valid; the handler makes system calls only.
+            // SAFETY: a zeroed `sigaction` is valid, and the handler only makes system calls.
             unsafe {
                 let mut action: libc::sigaction = std::mem::zeroed();
                 let mut former = action;
@@ -58,43 +58,44 @@ impl Drop for Faults {
     }
 }
 
-/// Makes the instructions fault, if this thread has a [`Faults`]. No system call if they do.
+/// Turns faulting on if this thread holds a [`Faults`]. Makes no system call if it is already on.
 pub(crate) fn renew() {
     if IS_WANTED.get() && !IS_ON.replace(true) {
         set(libc::PR_TSC_SIGSEGV, 0);
     }
 }
 
-/// Allows the instructions until the next [`renew`].
+/// Turns faulting off until the next [`renew`].
 pub(crate) fn allow() {
     if IS_ON.replace(false) {
         set(libc::PR_TSC_ENABLE, 1);
     }
 }
 
-/// What a machine refuses here it also refuses to the programs.
+/// Applies both settings. Errors are ignored, because the same calls then fail in the tracees too.
 fn set(time_stamp: c_int, cpuid: u64) {
-    // SAFETY: plain numbers.
+    // SAFETY: all arguments are integers.
     unsafe {
         libc::prctl(libc::PR_SET_TSC, time_stamp as c_ulong, 0, 0, 0);
         libc::syscall(libc::SYS_arch_prctl, SET_CPUID, cpuid);
     }
 }
 
-/// Asks the kernel, because a new thread inherits the setting but not [`IS_ON`].
+/// Returns whether faulting is on. Queries the kernel, because a new thread inherits the setting
+/// but not [`IS_ON`].
 fn do_fault() -> bool {
     let mut time_stamp = libc::PR_TSC_ENABLE;
-    // SAFETY: room for an int, and plain numbers.
+    // SAFETY: `time_stamp` is a writable `c_int`, and the other arguments are integers.
     unsafe {
         libc::prctl(libc::PR_GET_TSC, &raw mut time_stamp, 0, 0, 0);
         time_stamp != libc::PR_TSC_ENABLE || libc::syscall(libc::SYS_arch_prctl, GET_CPUID, 0) == 0
     }
 }
 
-/// The instruction is repeated when this returns. Any other fault comes a second time, and a third
-/// time to the former handler.
+/// Handles `SIGSEGV` by turning faulting off, after which the instruction is retried. An unrelated
+/// fault recurs, which restores the previous handler. That handler receives the next occurrence.
 extern "C" fn handle(_signal: c_int) {
-    // SAFETY: the error number of this thread, and an action that the kernel has given.
+    // SAFETY: the `errno` pointer is valid for this thread, and `former` came from the kernel.
     unsafe {
         let errno = *libc::__errno_location();
         if do_fault() {

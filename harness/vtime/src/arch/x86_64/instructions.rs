@@ -1,4 +1,4 @@
-//! Instructions that fault here, because what they show differs from machine to machine.
+//! Traps and emulates instructions whose results depend on the host.
 
 use std::arch::x86_64::{__cpuid_count, CpuidResult};
 use std::collections::BTreeMap;
@@ -7,27 +7,28 @@ use super::registers::Registers;
 use super::{cpuid, faults};
 use crate::memory::Memory;
 
-/// Number of answers that are cached. Most leaves ignore the subleaf, so programs leave it unset.
+/// Maximum number of cached `cpuid` results. Most leaves ignore the subleaf, so programs pass
+/// arbitrary values for it.
 const MAX_CPUID_ANSWERS: usize = 4096;
 
-/// None: programs ask `cpuid`.
+/// Empty, because programs detect x86-64 features with `cpuid`.
 pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [0, 0];
 
-/// Has a new program make the calls by which `cpuid` faults; `rdtsc` does since its launch. Whether
-/// the processor's random numbers are hidden then.
+/// After execve, injects an `arch_prctl` call that makes `cpuid` fault. `rdtsc` already faults from
+/// launch. Returns whether the hardware random number generator is hidden.
 pub(crate) fn hide(call: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
     call(libc::SYS_arch_prctl, [faults::SET_CPUID, 0, 0, 0, 0, 0]) == Some(0)
 }
 
-/// Answers `rdtsc`, `rdtscp` and `cpuid`.
+/// Emulates `rdtsc`, `rdtscp` and `cpuid`.
 #[derive(Debug, Default)]
 pub(crate) struct Instructions {
-    /// What `cpuid` shows, by leaf and subleaf; asking the processor is slow.
+    /// Masked `cpuid` results by leaf and subleaf, cached because the instruction is slow.
     cpuid: BTreeMap<(u32, u32), CpuidResult>,
 }
 
 impl Instructions {
-    /// The registers after the instruction at which a thread has faulted; `None` for other faults.
+    /// Emulates the faulting instruction and returns the new registers, or `None` for other faults.
     pub(crate) fn answer(
         &mut self,
         mut registers: Registers,

@@ -1,4 +1,4 @@
-//! x86-64.
+//! x86-64 support.
 
 mod cpuid;
 pub(crate) mod faults;
@@ -21,7 +21,7 @@ pub(crate) mod legacy {
     };
 }
 
-/// One entry of `/proc/cpuinfo`: what every processor of this family has.
+/// Returns a `/proc/cpuinfo` entry for a fixed, generic x86-64 CPU.
 pub(crate) fn cpuinfo(cpu: u32, cpus: u32, mhz: u64) -> String {
     format!(
         "processor\t: {cpu}\nvendor_id\t: GenuineIntel\ncpu family\t: 6\nmodel\t\t: 85\n\

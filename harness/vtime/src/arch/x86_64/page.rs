@@ -1,11 +1,11 @@
-//! Place and code of the clock page: see `image/page.rs`.
+//! Address and machine code of the clock page. See `image/page.rs`.
 
-/// Where it is mapped: below everything else.
+/// Address of the page, below all other mappings.
 pub(crate) const ADDRESS: u64 = 0x20000;
 
 pub(crate) const CODE: &[u8] = include_bytes!("page.bin");
 
-/// The calls that the code makes without a stop.
+/// System calls that the page's code can make without a ptrace stop.
 pub(crate) const FREE_CALLS: &[i64] = &[
     libc::SYS_read,
     libc::SYS_poll,
@@ -15,12 +15,12 @@ pub(crate) const FREE_CALLS: &[i64] = &[
     libc::SYS_fstat,
 ];
 
-/// How the names of the vDSO's functions begin.
+/// Prefix of the vDSO's symbol names.
 pub(crate) const VDSO_PREFIX: &[u8] = b"__vdso_";
 
 pub(crate) const REDIRECT_BYTES: usize = 8;
 
-/// What is written over a function of the vDSO: `mov eax, entry; jmp rax`.
+/// Returns the code that overwrites a vDSO function: `mov eax, entry; jmp rax`.
 pub(crate) fn redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
     let [a, b, c, d, ..] = entry.to_le_bytes();
     [0xb8, a, b, c, d, 0xff, 0xe0, 0x90]

@@ -9,7 +9,7 @@ use super::SYSCALL;
 use crate::memory::Memory;
 use crate::raw::trace::{Tid, ask};
 
-/// Registers of a stopped thread, with the names that system calls give them.
+/// The registers of a stopped tracee, with accessors for the system call ABI.
 #[derive(Clone, Copy)]
 pub(crate) struct Registers(user_regs_struct);
 
@@ -25,7 +25,7 @@ impl Registers {
         ask(libc::PTRACE_SETREGS, tid, 0, (&raw const self.0) as usize)
     }
 
-    /// The number of the call it is about to make.
+    /// Returns the number of the system call that the tracee is entering.
     pub(crate) fn call(&self) -> i64 {
         self.0.orig_rax.cast_signed()
     }
@@ -42,12 +42,12 @@ impl Registers {
         ][index] = value;
     }
 
-    /// Puts an argument back at the end of its call.
+    /// Restores an argument register on system call exit.
     pub(crate) fn restore_arg(&mut self, index: usize, value: u64) {
         self.set_arg(index, value);
     }
 
-    /// Makes another call of the one it is about to make.
+    /// Replaces the system call that the tracee is entering with system call `number`.
     pub(crate) fn set_call(&mut self, number: i64) {
         self.0.orig_rax = number.cast_unsigned();
         self.0.rax = number.cast_unsigned();
@@ -57,23 +57,25 @@ impl Registers {
         self.0.rax.cast_signed()
     }
 
-    /// Skips the call and gives it this result.
+    /// Skips the system call and sets its return value.
     pub(crate) fn set_result(&mut self, value: i64) {
         self.0.orig_rax = u64::MAX;
         self.0.rax = value.cast_unsigned();
     }
 
-    /// Gives another result to a call that has been made.
+    /// Overwrites the return value of a completed system call.
     pub(crate) fn replace_result(&mut self, value: i64) {
         self.0.rax = value.cast_unsigned();
     }
 
-    /// Whether the signal for which it has stopped came before its call had done anything.
+    /// Returns whether the signal that stopped the tracee interrupted its system call before it
+    /// made any progress.
     pub(crate) fn was_interrupted(&self, _memory: Memory) -> bool {
         self.result() < 0
     }
 
-    /// Goes back before the call, so that it will be made when the thread goes on.
+    /// Rewinds to the `syscall` instruction, so that the tracee executes system call `number` when
+    /// it resumes.
     pub(crate) fn redo(&mut self, number: i64) {
         self.call_from(self.0.rip - SYSCALL.len() as u64, number);
     }
@@ -90,14 +92,15 @@ impl Registers {
         self.0.rip
     }
 
-    /// Leaves the call that it is in, if any, and makes this one by the instruction at `at`.
+    /// Abandons the current system call, if any, and sets up system call `number` to run from the
+    /// instruction at `at`.
     pub(crate) fn call_from(&mut self, at: u64, number: i64) {
         self.0.rip = at;
         self.0.orig_rax = u64::MAX;
         self.0.rax = number.cast_unsigned();
     }
 
-    /// `rax`, `rbx`, `rcx`, `rdx`.
+    /// Returns `rax`, `rbx`, `rcx` and `rdx`.
     pub(super) fn general(&self) -> [u64; 4] {
         [self.0.rax, self.0.rbx, self.0.rcx, self.0.rdx]
     }

@@ -1,7 +1,7 @@
-//! Sites of system calls that are answered in place: see `image/sites.rs`.
+//! Patching of system call sites, so that calls are handled in the tracee. See `image/sites.rs`.
 //!
-//! Libraries make these calls with five bytes of one instruction before `syscall`, which is room
-//! for a jump.
+//! Libraries precede these `syscall` instructions with a five-byte instruction, which is long
+//! enough to be replaced by a jump to a trampoline (`copy` below).
 //!
 //! ```text
 //! before:  mov eax, 39        syscall   ret
@@ -13,45 +13,45 @@
 use super::SYSCALL;
 use crate::image::sites::Change;
 
-/// Where copies stand, so that jumps reach them: near programs at fixed low addresses, near those
-/// at the address that the kernel chooses, and above libraries, in the gap below the stack.
+/// Trampoline areas, each within jump range of one kind of code: executables at fixed low
+/// addresses, position-independent executables, and libraries (from the gap below the stack).
 const AREAS: [u64; 3] = [0x21000, 0x5555_5000_0000, 0x7fff_f900_0000];
 
-/// What is looked at of a site: up to two bytes behind its `syscall`.
+/// The number of bytes inspected at a site, including two bytes after the `syscall` instruction.
 pub(crate) const SITE_BYTES: usize = 15;
 
-/// How far behind its beginning the `syscall` ends.
+/// The offset of the end of the `syscall` instruction within a site.
 pub(crate) const SITE_END: u64 = 13;
 
-/// Where in it the `syscall` stands.
+/// The offset of the `syscall` instruction within a site.
 const MAKE: usize = 11;
 
-/// The jump to a copy.
+/// The length of the jump to a trampoline.
 const JUMP_BYTES: usize = 5;
 
 /// `mov eax, NUMBER`.
 const MOV_EAX: u8 = 0xb8;
 
-/// `mov edi, [rsp + ..]`, which may stand between that and `syscall`.
+/// `mov edi, [rsp + ..]`, which may appear between `mov eax` and `syscall`.
 const MOV_EDI: [u8; 3] = [0x8b, 0x7c, 0x24];
 
 /// `xor eax, eax`, for `read`, whose number is 0.
 const XOR_EAX: [u8; 2] = [0x31, 0xc0];
 
-/// `cmp byte ptr [..], 0`, up to its address: whether the process has one thread only.
+/// The opcode of `cmp byte ptr [..], 0`, which tests whether the process is single-threaded.
 const COMPARE: [u8; 2] = [0x80, 0x3d];
 
-/// `je` and `jmp` to a place nearby.
+/// The opcodes of the short `je` and `jmp`.
 const JUMP_IF_EQUAL: u8 = 0x74;
 const JUMP_ALWAYS: u8 = 0xeb;
 
-/// `mov r9, [rsp + 8]`, at the end of the function `syscall` of libc.
+/// `mov r9, [rsp + 8]`, which loads the last argument in libc's `syscall` function.
 const LAST_ARGUMENT: [u8; 5] = [0x4c, 0x8b, 0x4c, 0x24, 0x08];
 
 pub(crate) const CODE: &[u8] = include_bytes!("sites.bin");
 const REPLACED_AT: usize = 16;
 
-/// The calls that can be answered in place, at least at times.
+/// The system calls that can be handled in the tracee, at least in some cases.
 pub(crate) const CALLS: &[i64] = &[
     libc::SYS_getpid,
     libc::SYS_gettid,
@@ -65,8 +65,8 @@ pub(crate) const CALLS: &[i64] = &[
     libc::SYS_clock_nanosleep,
 ];
 
-/// How to change a site that holds these bytes, with a copy at `copy_at`; `None` when it is another
-/// kind of site, or too far away.
+/// Builds the patch for a site that contains `bytes`, with its trampoline at `copy_at`. Returns
+/// `None` if the code is not recognized or the trampoline is out of jump range.
 pub(crate) fn change(
     call: i64,
     site_at: u64,
@@ -102,8 +102,8 @@ pub(crate) fn change(
     Some(Change { at, code, copy })
 }
 
-/// How many bytes before `syscall` can be replaced by a jump: whole instructions, into which no
-/// other code jumps.
+/// Returns the number of bytes before `syscall` that a jump can replace. They must be whole
+/// instructions that no other code jumps into.
 fn replaced_bytes(call: i64, before: &[u8]) -> Option<usize> {
     let [a, b, c, d] = u32::try_from(call).ok()?.to_le_bytes();
     let number = [MOV_EAX, a, b, c, d];
@@ -122,8 +122,8 @@ fn replaced_bytes(call: i64, before: &[u8]) -> Option<usize> {
     }
 }
 
-/// `read` is made in two ways: for processes with one thread its instructions are too short. The
-/// other way, to which the jump before them leads, is right for all.
+/// Detects libc's single-threaded fast path for `read`, whose instructions are too short to patch.
+/// The branch before it leads to the multi-threaded path, which is correct for any process.
 fn asks_for_threads(before: &[u8]) -> bool {
     let zero_and_jump = [0, JUMP_IF_EQUAL];
     before.starts_with(&COMPARE)
@@ -131,7 +131,7 @@ fn asks_for_threads(before: &[u8]) -> bool {
         && before.ends_with(&XOR_EAX)
 }
 
-/// Where the copies for a site stand; `None` when no area is near enough.
+/// Returns the trampoline area for a site, or `None` if no area is within jump range.
 pub(crate) fn area(site_at: u64) -> Option<u64> {
     const REACH: u64 = 0x7fff_0000;
     AREAS

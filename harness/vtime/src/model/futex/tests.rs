@@ -1,4 +1,4 @@
-//! Queues are compared with one flat list; `FUTEX_WAKE_OP` with its macro's definition.
+//! Checks the queues against a flat list, and `FUTEX_WAKE_OP` against the `FUTEX_OP` macro.
 
 use proptest::prelude::*;
 
@@ -78,14 +78,14 @@ fn a_process_is_forgotten_where_it_is_alone() {
 fn a_hundred_thousand_waiters_leave_by_timeouts_and_wake_ups() {
     let mut futexes = Futexes::default();
     (0..100_000).for_each(|thread| futexes.wait(at(1, 8), thread, ALL));
-    // The latest first: where a queue is searched, this takes minutes.
+    // Cancel the newest waiters first, which would take minutes with a linear search.
     assert!((50_000..100_000).rev().all(|thread| futexes.cancel(thread)));
     for thread in 0..50_000 {
         assert_eq!(futexes.wake(at(1, 8), 1, ALL), [thread]);
     }
 }
 
-/// `FUTEX_OP` of the kernel's header.
+/// The `FUTEX_OP` macro from `linux/futex.h`.
 fn encode(operation: u32, argument: u32, comparison: u32, compared: u32) -> u32 {
     (operation & 15) << 28 | (comparison & 15) << 24 | (argument & 0xfff) << 12 | compared & 0xfff
 }
@@ -145,7 +145,7 @@ fn unknown_operations_and_comparisons_are_refused() {
     assert!((6..16).all(|comparison| WakeOp::decode(encode(0, 0, comparison, 0)).is_none()));
 }
 
-/// One list of all waiters, in the order in which they came to where they are.
+/// Reference model: a single list of all waiters, in the order they joined their current queue.
 #[derive(Default)]
 struct Naive(Vec<(Key, u8, u32)>);
 

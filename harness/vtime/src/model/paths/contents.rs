@@ -1,6 +1,6 @@
-//! What stands in the stand-ins: a quiet machine with 8 GiB of memory, half of them free.
+//! Contents of the stub files, which describe an idle machine with 8 GiB of memory, half free.
 //!
-//! The formats are the kernel's (man 5 proc), because programs parse them.
+//! Programs parse these files, so the formats match the kernel's. See proc(5).
 
 use std::fmt::Write;
 
@@ -8,27 +8,27 @@ use super::Shown;
 use crate::arch::cpuinfo;
 use crate::model::clock::{MONOTONIC_NS, WALL_NS};
 
-/// As `sysinfo` tells it.
+/// Total memory, as also reported by `sysinfo`.
 pub(crate) const MEMORY_BYTES: u64 = 8 << 30;
-/// As `sysinfo` tells it.
+/// Free memory, as also reported by `sysinfo`.
 pub(crate) const FREE_BYTES: u64 = 4 << 30;
 
 const SECOND_NS: u64 = 1_000_000_000;
 const KIB: u64 = 1024;
 const PAGE_BYTES: u64 = 4096;
 
-/// What each process has in memory, and what it has reserved.
+/// The resident and virtual memory sizes reported for every process.
 const RESIDENT_BYTES: u64 = 20_000 * KIB;
 const VIRTUAL_BYTES: u64 = 100_000 * KIB;
 
-/// The processors, in thousands of what they tick in a second.
+/// The CPU frequency, in kHz.
 const KHZ: u64 = 2_000_000;
 
-/// Nobody waits for anything.
+/// Pressure stall information (PSI) that reports no stalls.
 pub(super) const PRESSURE: &str = "some avg10=0.00 avg60=0.00 avg300=0.00 total=0\n\
                                    full avg10=0.00 avg60=0.00 avg300=0.00 total=0\n";
 
-/// Files of `/proc`.
+/// Returns the stub for a file directly under `/proc`, if there is one.
 pub(super) fn of_machine(parts: &[&str], shown: &Shown) -> Option<String> {
     let [name] = parts else {
         return None;
@@ -53,7 +53,7 @@ pub(super) fn of_machine(parts: &[&str], shown: &Shown) -> Option<String> {
     }
 }
 
-/// Files of `/proc/sys`.
+/// Returns the stub for a file under `/proc/sys`, if there is one.
 pub(super) fn of_kernel(parts: &[&str]) -> Option<String> {
     let text = match parts {
         ["kernel", "random", "boot_id"] => "00000000-0000-4000-8000-000000000000\n",
@@ -111,7 +111,7 @@ fn memory() -> String {
     text
 }
 
-/// Each processor has been idle for the whole time before the world began.
+/// Generates `/proc/stat`. Every CPU was idle from boot until the start of the simulation.
 fn processor_times(cpus: u32) -> String {
     let cpus = cpus.max(1);
     let idle = MONOTONIC_NS / SECOND_NS * 100;
@@ -139,7 +139,7 @@ fn virtual_memory() -> String {
     )
 }
 
-/// Files below `/sys/devices/system/cpu`.
+/// Returns the stub for a file under `/sys/devices/system/cpu`, if there is one.
 pub(super) fn of_processors(parts: &[&str], cpus: u32) -> Option<String> {
     match parts {
         ["online" | "possible" | "present"] if cpus <= 1 => Some("0\n".to_owned()),
@@ -149,7 +149,7 @@ pub(super) fn of_processors(parts: &[&str], cpus: u32) -> Option<String> {
     }
 }
 
-/// Files of a control group whose content moves; limits stay as they are.
+/// Returns the stub for a cgroup file that reports usage. Limit files are not stubbed.
 pub(super) fn of_group(groups: &[&str], name: &str, shown: &Shown) -> Option<String> {
     let is_first_version = groups.first().is_some_and(|group| group.starts_with("cpu"));
     let text = match name {
@@ -173,7 +173,7 @@ pub(super) fn of_group(groups: &[&str], name: &str, shown: &Shown) -> Option<Str
     Some(text)
 }
 
-/// Files below `/proc/self`, or below the directory of another process or thread.
+/// Returns the stub for a file in the `/proc` directory of a process or thread, if there is one.
 pub(super) fn of_process(name: &str, id: i32, shown: &Shown) -> Option<String> {
     let resident = RESIDENT_BYTES / PAGE_BYTES;
     let size = VIRTUAL_BYTES / PAGE_BYTES;
@@ -181,7 +181,7 @@ pub(super) fn of_process(name: &str, id: i32, shown: &Shown) -> Option<String> {
         "stat" => one_line(id, shown),
         "status" => status(id, shown),
         "statm" => format!("{size} {resident} 500 100 0 {resident} 0\n"),
-        // Java reads it, and the time that takes must not depend on the machine or a sandbox.
+        // The JVM reads this file. The time that takes must not depend on the host or the sandbox.
         "mountinfo" => "1 1 0:1 / / rw - rootfs rootfs rw\n".to_owned(),
         "schedstat" => "0 0 1\n".to_owned(),
         "sched" => format!(
@@ -202,7 +202,7 @@ pub(super) fn of_process(name: &str, id: i32, shown: &Shown) -> Option<String> {
     Some(text)
 }
 
-/// The fifty-two fields of `/proc/PID/stat`. Addresses are 0, as for readers without privilege.
+/// Generates the 52 fields of `/proc/PID/stat`. Addresses are 0, as for an unprivileged reader.
 fn one_line(id: i32, shown: &Shown) -> String {
     let parent = if id == shown.process || id == shown.thread {
         shown.parent

@@ -1,14 +1,15 @@
-//! Which files a run leaves for the next one.
+//! Detects paths outside a node's directory, where files can persist into the next run.
 
 use std::path::{Component, Path, PathBuf};
 
-/// Directories whose files are made for each program by the kernel, or vanish with programs.
+/// Kernel-provided directories, whose files are not treated as persistent.
 const KERNEL: &[&str] = &["/dev", "/proc", "/sys"];
 
-/// What begins a path in a program's own directory, whichever that is.
+/// A prefix that refers to the working directory. Paths under it are treated as relative.
 const OWN: &str = "/proc/self/cwd";
 
-/// The path, if it is outside `own`; `base` tells where a relative one begins.
+/// Returns the lexically normalized path if it is outside both `own` and the `KERNEL` directories.
+/// `base` supplies the directory against which a relative path is resolved.
 pub(crate) fn outside(
     own: &Path,
     path: &Path,

@@ -1,4 +1,4 @@
-//! Contents are read here as programs read them.
+//! Tests that parse the stub files the way programs do.
 
 use proptest::prelude::*;
 
@@ -13,7 +13,7 @@ const SHOWN: Shown = Shown {
     thread: 10_003,
 };
 
-/// Ids from 10 000 to 10 009 stand for real ones.
+/// Maps the virtual IDs 10000 to 10009 to real IDs.
 fn to_real(shown: i32) -> Option<i32> {
     (10_000..10_010).contains(&shown).then_some(shown - 9_300)
 }

@@ -1,11 +1,11 @@
-//! The functions of the page do what it promises.
+//! Tests the clock page's functions by calling them from C.
 
 use std::process::Command;
 
 use crate::arch::tests::run;
 use crate::image::page::{Moment, build};
 
-/// Maps a page from a file where it belongs, calls its functions, and prints what they answer.
+/// A C program that maps the page from a file, calls its functions and prints the results.
 const CALLER: &str = r#"
 #include <fcntl.h>
 #include <stdio.h>

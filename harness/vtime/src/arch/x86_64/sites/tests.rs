@@ -1,8 +1,8 @@
-//! Sites are recognised and changed.
+//! Tests for recognizing and patching system call sites.
 
 use super::*;
 
-/// The bytes of a site whose `syscall` follows these.
+/// Builds a site in which `before` precedes the `syscall` instruction.
 fn site(before: &[u8]) -> [u8; SITE_BYTES] {
     let mut bytes = [0xcc; SITE_BYTES];
     bytes[MAKE - before.len()..MAKE].copy_from_slice(before);
