@@ -125,6 +125,11 @@ impl Clients {
         }
     }
 
+    /// Stops all clients, so that they record no further operations.
+    pub(super) fn stop(&mut self) {
+        self.tasks.abort_all();
+    }
+
     /// How long they may take in all.
     pub(super) fn patience(&self) -> Duration {
         Duration::from_secs_f64(self.settings.time_limit_s)
@@ -197,7 +202,7 @@ impl Clients {
         mut self,
         journal: &Journal,
     ) -> (Vec<CheckResult>, Stats, Option<RunDirError>) {
-        self.tasks.abort_all();
+        self.stop();
         while let Ok(event) = self.events.try_recv() {
             self.take(event);
         }

@@ -26,6 +26,10 @@ impl Cluster<'_> {
         self.journal.counts.links.bytes = self.links.iter().map(Link::carried_bytes).sum();
         // What breaks from now on, we break.
         let counts = self.journal.counts;
+        // Requests that fail because of the shutdown must not count against the programs.
+        if let Some(clients) = &mut self.clients {
+            clients.stop();
+        }
         for member in &mut self.members {
             member.shutdown().await;
         }
