@@ -1,84 +1,85 @@
-//! Budgets of time, memory and steps. All work for one judgement shares one budget: searches,
-//! evidence and levels.
+//! Time, memory and step limits. The searches, witness minimization and consistency level checks
+//! for one report all share one budget.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// Limits of time, memory and work.
+/// Limits on the time, memory and work of a check.
 ///
-/// Work is counted in steps. A step looks at one item and takes some nanoseconds, so that a limit
-/// of steps ends the work at the same point on any machine. The caller measures the time, because a
-/// library has no clock.
+/// Work is counted in steps. A step examines one item and takes a few nanoseconds. Unlike a
+/// timeout, a step limit stops the work at the same point on every machine. This crate never reads
+/// a clock, so the caller supplies the timeout as a callback.
 #[derive(Clone, Copy)]
 pub struct Budget<'a> {
-    /// Maximum memory in use at one time, approximately.
+    /// The approximate limit on peak memory use, in bytes.
     pub memory_bytes: usize,
-    /// Called regularly. Returns whether the time is over.
-    pub is_over: &'a (dyn Fn() -> bool + Sync),
+    /// A callback that returns `true` once the time limit is reached. It is polled regularly.
+    pub is_timed_out: &'a (dyn Fn() -> bool + Sync),
     /// Remaining steps, if there is a limit.
-    pub(crate) steps: Option<&'a Steps<'a>>,
+    pub(crate) steps: Option<&'a StepCounter<'a>>,
 }
 
-/// A trial may use 1 / `TRIALS` of the remaining steps.
-const TRIALS: u64 = 64;
-/// Maximum memory of a trial. Most trials need almost none, and the others are not worth it.
-const TRIAL_MEMORY_BYTES: usize = 64 << 20;
+/// A trial may use at most 1 / `TRIAL_STEP_DIVISOR` of the remaining steps.
+const TRIAL_STEP_DIVISOR: u64 = 64;
+/// Maximum memory for a trial. Most trials need almost none, and the rest are not worth finishing.
+const MAX_TRIAL_MEMORY_BYTES: usize = 64 << 20;
 
-/// Remaining steps, perhaps a share of others.
-pub(crate) struct Steps<'a> {
-    left: AtomicU64,
+/// A counter of remaining steps. Steps spent here are also deducted from the parent counter.
+pub(crate) struct StepCounter<'a> {
+    remaining: AtomicU64,
     parent: Option<&'a Self>,
 }
 
-/// The resource that a budget lacks.
+/// The resource that ran out before a check could finish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exhausted {
-    /// Time: [`Budget::is_over`] returned true.
+    /// [`Budget::is_timed_out`] returned `true`.
     Time,
-    /// Memory: [`Budget::memory_bytes`].
+    /// Memory use exceeded [`Budget::memory_bytes`].
     Memory,
-    /// Steps: [`Budget::share`].
+    /// The limit set by [`Budget::with_step_limit`] was reached.
     Steps,
-    /// Slots: more operations are pending at once than a search has slots for, 2048.
-    Room,
+    /// More than 2048 operations are pending at once, which is the most that a search can track.
+    PendingOps,
 }
 
 impl Exhausted {
-    /// The reason why something is undecided, for reports.
+    /// Returns a user-facing explanation of why the result is unknown.
     #[must_use]
     pub fn reason(self) -> &'static str {
         match self {
             Self::Time => "the time limit was reached (--timeout)",
             Self::Memory => "the memory limit was reached (--memory)",
             Self::Steps => "the search reached its step limit",
-            Self::Room => "more than 2048 operations are pending at once",
+            Self::PendingOps => "more than 2048 operations are pending at once",
         }
     }
 }
 
 impl<'a> Budget<'a> {
-    /// One gigabyte of memory, without a limit of time or steps.
-    pub const AMPLE: Budget<'static> = Budget::new(1 << 30, &|| false);
+    /// A budget of 1 GiB of memory, with no time or step limit.
+    pub const DEFAULT: Budget<'static> = Budget::new(1 << 30, &|| false);
 
-    /// A budget of memory and time, without a limit of steps.
+    /// Creates a budget with memory and time limits, but no step limit.
     #[must_use]
-    pub const fn new(memory_bytes: usize, is_over: &'a (dyn Fn() -> bool + Sync)) -> Self {
+    pub const fn new(memory_bytes: usize, is_timed_out: &'a (dyn Fn() -> bool + Sync)) -> Self {
         Self {
             memory_bytes,
-            is_over,
+            is_timed_out,
             steps: None,
         }
     }
 
-    /// Takes this number of steps. Returns whether the budget still allows them.
+    /// Spends `steps` steps. Returns `false` if the step limit or the time limit is reached.
     #[must_use]
-    pub fn allows(&self, steps: u64) -> bool {
-        self.exhausted(steps, 0).is_none()
+    pub fn try_spend(&self, steps: u64) -> bool {
+        self.spend(steps, 0).is_none()
     }
 
-    /// Takes this number of steps. Returns what is lacking, with `bytes` of memory in use.
+    /// Spends `steps` steps and checks all limits, given that `bytes` bytes of memory are in use.
+    /// Returns the exhausted resource, if any.
     #[must_use]
-    pub fn exhausted(&self, steps: u64, bytes: usize) -> Option<Exhausted> {
-        // A share takes no more steps from its parent than it has left.
+    pub fn spend(&self, steps: u64, bytes: usize) -> Option<Exhausted> {
+        // A nested limit charges its parent only for the steps that it could grant itself.
         let all = std::iter::successors(self.steps, |steps| steps.parent);
         let taken = all.fold(steps, |steps, limited| limited.take(steps));
         if taken < steps {
@@ -86,32 +87,33 @@ impl<'a> Budget<'a> {
         } else if bytes > self.memory_bytes {
             Some(Exhausted::Memory)
         } else {
-            (self.is_over)().then_some(Exhausted::Time)
+            (self.is_timed_out)().then_some(Exhausted::Time)
         }
     }
 
-    /// Number of remaining steps.
+    /// Returns the number of remaining steps, or `u64::MAX` if there is no step limit.
     #[must_use]
-    pub fn left(&self) -> u64 {
+    pub fn remaining_steps(&self) -> u64 {
         let all = std::iter::successors(self.steps, |steps| steps.parent);
-        let left = all.map(|steps| steps.left.load(Relaxed));
-        left.min().unwrap_or(u64::MAX)
+        let remaining = all.map(|steps| steps.remaining.load(Relaxed));
+        remaining.min().unwrap_or(u64::MAX)
     }
 
-    /// Runs one of several trials. It may use only a small part of what is left, so that the others
-    /// have some.
-    pub(crate) fn trial<T>(&self, work: impl FnOnce(&Budget<'_>) -> T) -> T {
+    /// Runs `work` with a small fraction of the remaining budget, so that one of many trials cannot
+    /// starve the others.
+    pub(crate) fn run_trial<T>(&self, work: impl FnOnce(&Budget<'_>) -> T) -> T {
         let budget = Budget {
-            memory_bytes: self.memory_bytes.min(TRIAL_MEMORY_BYTES),
+            memory_bytes: self.memory_bytes.min(MAX_TRIAL_MEMORY_BYTES),
             ..*self
         };
-        budget.share(self.left() / TRIALS, work)
+        budget.with_step_limit(self.remaining_steps() / TRIAL_STEP_DIVISOR, work)
     }
 
-    /// Runs work that may take at most this number of steps.
-    pub fn share<T>(&self, steps: u64, work: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let steps = Steps {
-            left: AtomicU64::new(steps),
+    /// Runs `work` with a nested budget of at most `steps` steps. The steps that it spends also
+    /// count against this budget.
+    pub fn with_step_limit<T>(&self, steps: u64, work: impl FnOnce(&Budget<'_>) -> T) -> T {
+        let steps = StepCounter {
+            remaining: AtomicU64::new(steps),
             parent: self.steps,
         };
         work(&Budget {
@@ -121,12 +123,12 @@ impl<'a> Budget<'a> {
     }
 }
 
-impl Steps<'_> {
-    /// Takes this number of steps, or all that are left, so that no later work continues where this
-    /// had to stop. Returns the number taken.
+impl StepCounter<'_> {
+    /// Deducts up to `steps` steps and returns the number deducted. A request that is too large
+    /// drains the counter, so that all later work stops too.
     fn take(&self, steps: u64) -> u64 {
-        let left = |left: u64| Some(left.saturating_sub(steps));
-        let before = self.left.fetch_update(Relaxed, Relaxed, left);
+        let subtract = |left: u64| Some(left.saturating_sub(steps));
+        let before = self.remaining.fetch_update(Relaxed, Relaxed, subtract);
         before.map_or(0, |before| before.min(steps))
     }
 }

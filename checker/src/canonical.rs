@@ -1,4 +1,4 @@
-//! The canonical text of a JSON value: equal values have equal texts.
+//! Canonical JSON serialization, in which equal values produce equal strings.
 //!
 //! Numbers are compared by value, whatever their notation and size: `120`, `120.0` and `12e1` all
 //! become `120`. Fields of objects are sorted.
@@ -7,17 +7,19 @@ use std::fmt::Write;
 
 use serde_json::{Number, Value};
 
-/// The canonical text of a value. Different values have different texts.
+/// Serializes a JSON value in canonical form. Two values produce the same string exactly when they
+/// are equal.
 #[must_use]
-pub fn canonical(value: &Value) -> String {
+pub fn canonical_json(value: &Value) -> String {
     let mut text = String::new();
     write_value(&mut text, value);
     text
 }
 
-/// A JSON number as an integer, if it is one and has no more than 38 digits: `3`, `3.0`, `3e0`.
+/// Returns the value of a JSON number that is an integer in any notation, such as `3`, `3.0` or
+/// `3e0`. Returns `None` for any other value, or if the integer does not fit in an `i128`.
 #[must_use]
-pub fn integer(value: &Value) -> Option<i128> {
+pub fn json_integer(value: &Value) -> Option<i128> {
     let number = value.as_number()?;
     if let Some(plain) = number.as_i128() {
         return Some(plain);
@@ -26,7 +28,7 @@ pub fn integer(value: &Value) -> Option<i128> {
         negative,
         digits,
         power,
-    } = Decimal::of(number);
+    } = Decimal::from_number(number);
     let zeros = usize::try_from(power).ok().filter(|zeros| *zeros <= 38)?;
     let magnitude: i128 = format!("{digits}{:0<zeros$}", "").parse().ok()?;
     Some(if negative { -magnitude } else { magnitude })
@@ -34,7 +36,7 @@ pub fn integer(value: &Value) -> Option<i128> {
 
 fn write_value(text: &mut String, value: &Value) {
     match value {
-        Value::Number(number) => Decimal::of(number).write(text),
+        Value::Number(number) => Decimal::from_number(number).write(text),
         Value::Array(items) => write_list(text, "[]", items.iter(), write_value),
         Value::Object(fields) => {
             let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
@@ -71,11 +73,11 @@ fn write_plain(text: &mut String, value: &Value) {
     let _ = write!(text, "{value}");
 }
 
-/// The longest run of zeros that is written out.
+/// The longest run of zeros that is written without an exponent.
 const ZEROS: &str = "000000000000000000";
 
-/// A number as its digits, without zeros at either end, times a power of ten. Zero has the digits
-/// `0`.
+/// A decimal number as `digits` times ten to the `power`. `digits` has no leading or trailing
+/// zeros, except that zero itself is `0`.
 struct Decimal {
     negative: bool,
     digits: String,
@@ -83,7 +85,7 @@ struct Decimal {
 }
 
 impl Decimal {
-    fn of(number: &Number) -> Self {
+    fn from_number(number: &Number) -> Self {
         let text = number.as_str();
         let (negative, text) = match text.strip_prefix('-') {
             Some(rest) => (true, rest),
@@ -111,7 +113,8 @@ impl Decimal {
         }
     }
 
-    /// Writes the usual notation, with a power of ten only instead of a long run of zeros.
+    /// Writes the number in plain decimal notation, or with an exponent if that avoids a long run
+    /// of zeros.
     fn write(&self, text: &mut String) {
         text.push_str(if self.negative { "-" } else { "" });
         let digits = self.digits.as_str();
@@ -138,7 +141,7 @@ impl Decimal {
     }
 }
 
-/// An exponent that does not fit becomes the nearest limit.
+/// Parses an exponent, saturating at the bounds of `i64`.
 fn parse_exponent(text: &str) -> i64 {
     let limit = if text.starts_with('-') {
         i64::MIN
@@ -153,12 +156,12 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn value(text: &str) -> Value {
-        serde_json::from_str(text).expect("json")
+    fn parse_json(text: &str) -> Value {
+        serde_json::from_str(text).expect("the test input is valid JSON")
     }
 
     #[test]
-    fn equal_values_have_one_text() {
+    fn equal_values_serialize_identically() {
         for (text, expected) in [
             ("120", "120"),
             ("120.0", "120"),
@@ -179,12 +182,12 @@ mod tests {
                 r#"{"a":"A","b":[1,null]}"#,
             ),
         ] {
-            assert_eq!(canonical(&value(text)), expected, "{text}");
+            assert_eq!(canonical_json(&parse_json(text)), expected, "{text}");
         }
     }
 
     #[test]
-    fn integers_in_several_spellings() {
+    fn parses_integers_in_any_notation() {
         for (text, expected) in [
             ("3", Some(3)),
             ("3.0", Some(3)),
@@ -196,16 +199,16 @@ mod tests {
             ("\"3\"", None),
             ("null", None),
         ] {
-            assert_eq!(integer(&value(text)), expected, "{text}");
+            assert_eq!(json_integer(&parse_json(text)), expected, "{text}");
         }
     }
 
     proptest! {
         #[test]
-        fn integers_are_themselves(n: i64, zeros in 0usize..4) {
+        fn integers_with_zero_fraction_round_trip(n: i64, zeros in 0usize..4) {
             let text = format!("{n}.{:0<zeros$}0", "");
-            prop_assert_eq!(integer(&value(&text)), Some(i128::from(n)));
-            prop_assert_eq!(canonical(&value(&text)), canonical(&n.into()));
+            prop_assert_eq!(json_integer(&parse_json(&text)), Some(i128::from(n)));
+            prop_assert_eq!(canonical_json(&parse_json(&text)), canonical_json(&n.into()));
         }
     }
 }

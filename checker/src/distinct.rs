@@ -1,77 +1,78 @@
-//! Interning: equal values are kept once and identified by a number.
+//! An interner, which stores each distinct value once and identifies it by an integer ID.
 
 use std::hash::{Hash, Hasher};
 
 use rustc_hash::{FxHashMap, FxHasher};
 
-/// No number.
+/// The sentinel ID that ends a collision chain.
 const NONE: u32 = u32::MAX;
 
-/// Interned values, numbered from 0 in the order of insertion.
+/// A set of interned values, with IDs that count up from 0 in insertion order.
 ///
-/// The table contains only hashes, so that it is compiled once and not for every type.
+/// The hash table stores only hashes and IDs, so it is not monomorphized for each `T`.
 #[derive(Debug)]
-pub(crate) struct Distinct<T> {
-    all: Vec<T>,
-    /// By hash: the last value that has it.
-    last: FxHashMap<u64, u32>,
-    /// By value: the previous one with the same hash.
-    before: Vec<u32>,
-    /// Bytes of the values, including what they point to.
-    held_bytes: usize,
+pub(crate) struct Interner<T> {
+    values: Vec<T>,
+    /// Maps each hash to the ID of the newest value with that hash.
+    heads: FxHashMap<u64, u32>,
+    /// The collision chains: for each ID, the previous ID with the same hash, or `NONE`.
+    prev: Vec<u32>,
+    /// The total size of the values in bytes, including their heap data.
+    value_bytes: usize,
 }
 
-impl<T> Default for Distinct<T> {
+impl<T> Default for Interner<T> {
     fn default() -> Self {
         Self {
-            all: Vec::new(),
-            last: FxHashMap::default(),
-            before: Vec::new(),
-            held_bytes: 0,
+            values: Vec::new(),
+            heads: FxHashMap::default(),
+            prev: Vec::new(),
+            value_bytes: 0,
         }
     }
 }
 
-impl<T: Eq + Hash> Distinct<T> {
-    /// Interns a value and returns its number.
-    pub(crate) fn number(&mut self, value: T) -> u32 {
+impl<T: Eq + Hash> Interner<T> {
+    /// Interns a value and returns its ID.
+    pub(crate) fn intern(&mut self, value: T) -> u32 {
         let mut hasher = CountingHasher::default();
         value.hash(&mut hasher);
-        let last = self.last.entry(hasher.finish()).or_insert(NONE);
-        let mut at = *last;
+        let head = self.heads.entry(hasher.finish()).or_insert(NONE);
+        let mut at = *head;
         while at != NONE {
-            if self.all[at as usize] == value {
+            if self.values[at as usize] == value {
                 return at;
             }
-            at = self.before[at as usize];
+            at = self.prev[at as usize];
         }
-        let fresh = self.all.len() as u32;
-        self.before.push(std::mem::replace(last, fresh));
-        self.all.push(value);
-        self.held_bytes += hasher.bytes;
-        fresh
+        let id = self.values.len() as u32;
+        self.prev.push(std::mem::replace(head, id));
+        self.values.push(value);
+        self.value_bytes += hasher.bytes;
+        id
     }
 }
 
-impl<T> Distinct<T> {
-    /// All values, by their numbers.
-    pub(crate) fn all(&self) -> &[T] {
-        &self.all
+impl<T> Interner<T> {
+    /// Returns all values, indexed by ID.
+    pub(crate) fn as_slice(&self) -> &[T] {
+        &self.values
     }
 
-    /// Returns all values, by their numbers.
-    pub(crate) fn into_all(self) -> Vec<T> {
-        self.all
+    /// Consumes the interner and returns all values, indexed by ID.
+    pub(crate) fn into_vec(self) -> Vec<T> {
+        self.values
     }
 
-    /// Approximate memory use, including what the values point to.
-    pub(crate) fn bytes(&self) -> usize {
-        let table = self.last.capacity() * (size_of::<(u64, u32)>() + 4);
-        self.held_bytes + table + self.all.capacity() * (size_of::<T>() + size_of::<u32>())
+    /// Returns the approximate memory use in bytes, including the heap data of the values.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let table = self.heads.capacity() * (size_of::<(u64, u32)>() + 4);
+        self.value_bytes + table + self.values.capacity() * (size_of::<T>() + size_of::<u32>())
     }
 }
 
-/// A hasher that counts the bytes. A value hashes all of its content, also what it only points to.
+/// A hasher that counts the bytes it is fed. `Hash` visits heap data too, so the count estimates
+/// the deep size of a value.
 #[derive(Default)]
 struct CountingHasher {
     hasher: FxHasher,
@@ -113,18 +114,18 @@ mod tests {
     }
 
     #[test]
-    fn each_value_has_one_number() {
-        let mut values = Distinct::default();
-        let numbers = [3, 7, 3, 9, 7].map(|n| values.number(Colliding(n)));
+    fn colliding_values_get_distinct_ids() {
+        let mut values = Interner::default();
+        let numbers = [3, 7, 3, 9, 7].map(|n| values.intern(Colliding(n)));
         assert_eq!(numbers, [0, 1, 0, 2, 1]);
-        assert_eq!(values.all(), [3, 7, 9].map(Colliding));
+        assert_eq!(values.as_slice(), [3, 7, 9].map(Colliding));
     }
 
     #[test]
-    fn memory_behind_pointers_is_counted() {
-        let mut lists = Distinct::default();
-        (0..100u8).for_each(|n| _ = lists.number(vec![vec![u64::from(n); 1_000]]));
+    fn memory_estimate_includes_heap_data() {
+        let mut lists = Interner::default();
+        (0..100u8).for_each(|n| _ = lists.intern(vec![vec![u64::from(n); 1_000]]));
         let held = 100 * 1_000 * 8;
-        assert!((held..held * 11 / 10).contains(&lists.bytes()));
+        assert!((held..held * 11 / 10).contains(&lists.memory_bytes()));
     }
 }

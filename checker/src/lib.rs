@@ -1,12 +1,11 @@
-//! Checks histories of concurrent operations on a distributed program, above all for
-//! linearizability.
+//! Checks histories of concurrent operations for linearizability and weaker consistency models.
 //!
-//! # From a file to a verdict
+//! # Checking a history
 //!
-//! [`read`] takes a history in JSON Lines or in Jepsen's EDN and validates it. [`ModelKind`] lists
-//! the known models: registers, queues, sets, locks, ... A history is partitioned by object, and
-//! each object is judged by a near-linear rule where one applies and by an exact search where none
-//! does.
+//! [`read`] parses and validates a history in JSON Lines or Jepsen's EDN format. [`ModelKind`]
+//! lists the built-in models, such as registers, queues, sets and locks. The checker partitions the
+//! history by object. Each object is checked by a near-linear fast path if one applies, and by an
+//! exhaustive search otherwise.
 //!
 //! ```
 //! use checker::{Budget, ModelKind, Settings, Verdict, read};
@@ -26,9 +25,11 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! A judgement is `valid`, `invalid` with a few operations that are not linearizable by themselves
-//! and a sentence for each step, or `unknown` when the [`Budget`] was used up, with what was proved
-//! before. For tests and documents a history can be drawn:
+//! The verdict is `valid`, `invalid` or `unknown`. An `invalid` report has a witness, which is a
+//! small set of operations that is not linearizable, and a step-by-step explanation. If the
+//! [`Budget`] runs out, the verdict is `unknown` and the report says how far the check got.
+//!
+//! In tests and documentation, you can write a history as an ASCII timeline:
 //!
 //! ```
 //! use checker::recorded::read_notation;
@@ -51,9 +52,10 @@
 //! Registers that are not linearizable may satisfy a weaker consistency level: see [`levels`] and
 //! [`judge::level_report`](judge::level_report()).
 //!
-//! # While the history grows
+//! # Online checking
 //!
-//! [`Online`] takes events as they occur and reports a violation as soon as it is certain.
+//! [`OnlineChecker`] consumes events as they occur and reports a violation as soon as it is
+//! certain.
 //!
 //! ```
 //! use checker::recorded::{Event, HistoryBuilder, Origin, Val};
@@ -74,11 +76,11 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # An object of your own
+//! # Custom models
 //!
-//! Any sequential specification is a [`Model`], deterministic or not, and
-//! [`search`](search::search()) decides it. [`verify`](search::verify) checks a linearization by
-//! the definition.
+//! Implement [`Model`] for any sequential specification, deterministic or not.
+//! [`search`](search::search()) looks for a linearization, and [`verify`](search::verify) checks a
+//! given linearization against the definition.
 //!
 //! ```
 //! use checker::search::{Found, search, verify};
@@ -119,11 +121,11 @@
 //! A [`judge::Object`] parses the operations of recorded histories for a model and describes them
 //! in reports.
 //!
-//! # Checks of a run
+//! # Replicated objects
 //!
 //! [`run`] checks the guarantees of replicated objects that are not linearizable.
 //!
-//! This crate does not use processes, networks or clocks.
+//! This crate does not start processes, use the network or read a clock.
 
 mod budget;
 mod canonical;
@@ -144,13 +146,13 @@ mod verdict;
 mod words;
 
 pub use budget::Budget;
-pub use canonical::{canonical, integer};
+pub use canonical::{canonical_json, json_integer};
 pub use delta_debug::delta_debug;
 pub use event_kind::EventKind;
-pub use judge::{Guarantee, Judgement, ModelKind, Online, Settings};
+pub use judge::{Guarantee, ModelKind, OnlineChecker, Report, Settings};
 pub use levels::{Isolation, Level};
 pub use model::Model;
 pub use recorded::{History, read};
-pub use timed::{NEVER, Timed, rank};
+pub use timed::{NEVER, TimedOp, assign_positions};
 pub use verdict::Verdict;
-pub use words::listed;
+pub use words::format_list;

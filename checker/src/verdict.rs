@@ -21,13 +21,13 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// The verdict of several parts together; `Valid` when there are none.
+    /// Returns the most severe of the verdicts, or `Valid` if there are none.
     #[must_use]
     pub fn merge(verdicts: impl IntoIterator<Item = Self>) -> Self {
         verdicts.into_iter().max().unwrap_or_default()
     }
 
-    /// Returns the label in output for people: `PASS`, `UNKNOWN` or `FAIL`.
+    /// Returns the human-readable label: `PASS`, `UNKNOWN` or `FAIL`.
     #[must_use]
     pub fn label(self) -> &'static str {
         match self {
@@ -37,9 +37,9 @@ impl Verdict {
         }
     }
 
-    /// Returns the value in JSON and CSV documents.
+    /// Returns the name used in JSON and CSV output: `valid`, `unknown` or `invalid`.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Valid => "valid",
             Self::Unknown => "unknown",
@@ -50,7 +50,7 @@ impl Verdict {
 
 impl std::fmt::Display for Verdict {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.pad(self.word())
+        f.pad(self.as_str())
     }
 }
 
@@ -59,9 +59,9 @@ mod tests {
     use super::Verdict::{self, Invalid, Unknown, Valid};
 
     #[test]
-    fn verdicts_are_words() {
-        let words = [Valid, Unknown, Invalid].map(|verdict| verdict.to_string());
-        assert_eq!(words, ["valid", "unknown", "invalid"]);
+    fn verdicts_display_in_lowercase() {
+        let names = [Valid, Unknown, Invalid].map(|verdict| verdict.to_string());
+        assert_eq!(names, ["valid", "unknown", "invalid"]);
     }
 
     #[test]

@@ -1,10 +1,10 @@
-//! Helpers for sentences.
+//! Helpers for formatting lists and counts in messages, and for sorting names.
 
 use std::cmp::Ordering;
 
-/// "a", "a and b", "a, b and c".
+/// Joins items into an English list: "a", "a and b", or "a, b and c".
 #[must_use]
-pub fn listed(items: &[String]) -> String {
+pub fn format_list(items: &[String]) -> String {
     match items {
         [] => String::new(),
         [only] => only.clone(),
@@ -12,9 +12,9 @@ pub fn listed(items: &[String]) -> String {
     }
 }
 
-/// "once", "twice", "3 times".
+/// Formats a number of occurrences: "once", "twice", or "3 times".
 #[must_use]
-pub(crate) fn often(count: usize) -> String {
+pub(crate) fn format_times(count: usize) -> String {
     match count {
         1 => "once".to_owned(),
         2 => "twice".to_owned(),
@@ -22,15 +22,15 @@ pub(crate) fn often(count: usize) -> String {
     }
 }
 
-/// "1 operation", "2 operations", for nouns with a regular plural.
+/// Formats a count with a noun that has a regular plural: "1 operation", "2 operations".
 #[must_use]
-pub(crate) fn counted(count: usize, noun: &str) -> String {
+pub(crate) fn pluralize(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Natural order of names: `n2` before `n10`.
+/// Compares names by length and then lexicographically, so that `n2` sorts before `n10`.
 #[must_use]
-pub(crate) fn natural_order(a: &str, b: &str) -> Ordering {
+pub(crate) fn natural_cmp(a: &str, b: &str) -> Ordering {
     a.len().cmp(&b.len()).then_with(|| a.cmp(b))
 }
 
@@ -39,10 +39,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_read_as_sentences() {
+    fn formats_english_lists() {
         let list = |items: &[&str]| {
             let items: Vec<String> = items.iter().map(|s| (*s).to_owned()).collect();
-            listed(&items)
+            format_list(&items)
         };
         assert_eq!(list(&["a"]), "a");
         assert_eq!(list(&["a", "b"]), "a and b");
@@ -52,14 +52,14 @@ mod tests {
     #[test]
     fn only_one_is_singular() {
         assert_eq!(
-            [0, 1, 2].map(|n| counted(n, "add")),
+            [0, 1, 2].map(|n| pluralize(n, "add")),
             ["0 adds", "1 add", "2 adds"]
         );
     }
 
     #[test]
-    fn n2_comes_before_n10() {
-        assert_eq!(natural_order("n2", "n10"), Ordering::Less);
-        assert_eq!(natural_order("n2", "n1"), Ordering::Greater);
+    fn sorts_n2_before_n10() {
+        assert_eq!(natural_cmp("n2", "n10"), Ordering::Less);
+        assert_eq!(natural_cmp("n2", "n1"), Ordering::Greater);
     }
 }

@@ -1,24 +1,24 @@
-//! What the fuzz targets try, with random bytes.
+//! Runs the invariant checks of the fuzz targets as property tests on random bytes.
 
 #[path = "../fuzz/targets/shared/mod.rs"]
 mod shared;
 
 use proptest::prelude::*;
 
-fn bytes() -> impl Strategy<Value = Vec<u8>> {
+fn any_bytes() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(any::<u8>(), 0..100)
 }
 
 proptest! {
     #[test]
-    fn readers_take_any_bytes(bytes in bytes()) {
-        shared::lines(&bytes);
-        shared::edn(&bytes);
-        shared::picture(&bytes);
+    fn parsers_handle_arbitrary_bytes(bytes in any_bytes()) {
+        shared::fuzz_json_lines(&bytes);
+        shared::fuzz_edn(&bytes);
+        shared::fuzz_notation(&bytes);
     }
 
     #[test]
-    fn rules_and_searches_agree(bytes in bytes()) {
-        shared::judgement(&bytes);
+    fn fast_paths_agree_with_search(bytes in any_bytes()) {
+        shared::fuzz_checker(&bytes);
     }
 }

@@ -1,17 +1,17 @@
-//! What a link costs: HTTP requests through it and past it, in one process on one runtime.
+//! Benchmarks the overhead of a link by comparing direct and proxied HTTP requests in one process.
 //!
-//! `cargo bench -p harness --bench links`
+//! Run with `cargo bench -p harness --bench links`.
 
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,
-    reason = "measures and prints"
+    reason = "benchmarks read the clock and print their results"
 )]
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
-use harness::links::{Condition, Link, LinkSetup};
+use harness::links::{Link, LinkConfig, LinkState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
@@ -22,26 +22,26 @@ const RESPONSE: &[u8] = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
 const REQUESTS: usize = 20_000;
 
 fn main() {
-    // As in the harness: everything of ours on one thread. The server has one of its own.
-    let target = server();
+    // As in the harness, the clients and the link share one thread. The server has its own.
+    let target = spawn_server();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .expect("a runtime");
     runtime.block_on(async {
-        let (events, mut heard) = mpsc::unbounded_channel();
-        let link = Link::open(LinkSetup {
+        let (events, mut event_rx) = mpsc::unbounded_channel();
+        let link = Link::open(LinkConfig {
             number: 0,
             target,
-            condition: Condition::default(),
+            condition: LinkState::default(),
             stream: Seed(1).stream("link"),
-            begun: tokio::time::Instant::now(),
+            start_time: tokio::time::Instant::now(),
             events,
         });
         let link = link.await.expect("a link");
-        let counting = tokio::spawn(async move {
+        let counter_task = tokio::spawn(async move {
             let mut count = 0u64;
-            while heard.recv().await.is_some() {
+            while event_rx.recv().await.is_some() {
                 count += 1;
             }
             count
@@ -49,18 +49,21 @@ fn main() {
         println!("| way | clients | requests/s | half below | 99 % below |");
         println!("|---|--:|--:|--:|--:|");
         for clients in [1, 16] {
-            for (way, port) in [("direct", target), ("through a link", link.port())] {
+            for (route, port) in [("direct", target), ("through a link", link.port())] {
                 let measured = measure(port, clients).await;
-                println!("| {way} | {clients} | {measured}");
+                println!("| {route} | {clients} | {measured}");
             }
         }
         drop(link);
-        println!("\n{} events were told", counting.await.expect("a count"));
+        println!(
+            "\n{} events were told",
+            counter_task.await.expect("a count")
+        );
     });
 }
 
-/// A server with a thread of its own; its port.
-fn server() -> u16 {
+/// Starts an HTTP server on its own thread and returns its port.
+fn spawn_server() -> u16 {
     let (sender, port) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -72,17 +75,17 @@ fn server() -> u16 {
                 .await
                 .expect("a port");
             let port = listener.local_addr().expect("an address").port();
-            sender.send(port).expect("somebody waits");
+            sender.send(port).expect("the receiver is alive");
             while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(answer(stream));
+                tokio::spawn(serve_connection(stream));
             }
         });
     });
     port.recv().expect("a port")
 }
 
-async fn answer(mut stream: TcpStream) {
-    stream.set_nodelay(true).expect("an option");
+async fn serve_connection(mut stream: TcpStream) {
+    stream.set_nodelay(true).expect("set TCP_NODELAY");
     let mut request = vec![0; REQUEST.len()];
     while stream.read_exact(&mut request).await.is_ok() {
         if stream.write_all(RESPONSE).await.is_err() {
@@ -91,37 +94,44 @@ async fn answer(mut stream: TcpStream) {
     }
 }
 
-/// Requests a second, and how long they took.
+/// Returns the throughput and the p50 and p99 latencies, formatted as Markdown table cells.
 async fn measure(port: u16, clients: usize) -> String {
-    let begun = Instant::now();
-    let asking: Vec<_> = (0..clients)
-        .map(|_| tokio::spawn(ask(port, REQUESTS / clients)))
+    let start = Instant::now();
+    let tasks: Vec<_> = (0..clients)
+        .map(|_| tokio::spawn(run_client(port, REQUESTS / clients)))
         .collect();
-    let mut took = Vec::new();
-    for client in asking {
-        took.extend(client.await.expect("its times"));
+    let mut latencies = Vec::new();
+    for client in tasks {
+        latencies.extend(client.await.expect("the client does not panic"));
     }
-    let per_s = took.len() as f64 / begun.elapsed().as_secs_f64();
-    took.sort_unstable();
-    let ms = |share: f64| {
-        let at = (took.len() as f64 * share) as usize;
-        took[at.min(took.len() - 1)].as_secs_f64() * 1e3
+    let per_s = latencies.len() as f64 / start.elapsed().as_secs_f64();
+    latencies.sort_unstable();
+    let quantile_ms = |quantile: f64| {
+        let at = (latencies.len() as f64 * quantile) as usize;
+        latencies[at.min(latencies.len() - 1)].as_secs_f64() * 1e3
     };
-    format!("{per_s:.0} | {:.3} ms | {:.3} ms |", ms(0.5), ms(0.99))
+    format!(
+        "{per_s:.0} | {:.3} ms | {:.3} ms |",
+        quantile_ms(0.5),
+        quantile_ms(0.99)
+    )
 }
 
-async fn ask(port: u16, count: usize) -> Vec<Duration> {
+async fn run_client(port: u16, count: usize) -> Vec<Duration> {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port))
         .await
         .expect("a connection");
-    stream.set_nodelay(true).expect("an option");
+    stream.set_nodelay(true).expect("set TCP_NODELAY");
     let mut response = vec![0; RESPONSE.len()];
-    let mut took = Vec::with_capacity(count);
+    let mut latencies = Vec::with_capacity(count);
     for _ in 0..count {
-        let begun = Instant::now();
-        stream.write_all(REQUEST).await.expect("sent");
-        stream.read_exact(&mut response).await.expect("an answer");
-        took.push(begun.elapsed());
+        let start = Instant::now();
+        stream.write_all(REQUEST).await.expect("send the request");
+        stream
+            .read_exact(&mut response)
+            .await
+            .expect("read the response");
+        latencies.push(start.elapsed());
     }
-    took
+    latencies
 }

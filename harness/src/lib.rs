@@ -1,4 +1,5 @@
-//! Runs node programs under faults: supervisor, core, drivers, and the command line.
+//! The Splitbrain test harness, which runs node programs under injected faults. Contains the
+//! process supervisor, the engine, the drivers and the command-line interface.
 
 pub mod batch;
 pub mod cli;

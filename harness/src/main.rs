@@ -1,4 +1,4 @@
-//! The `splitbrain` program.
+//! The entry point of the `splitbrain` binary.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Ends runs early: by a request from outside, or by a limit.
+//! Stops runs early, on an external request or when a resource limit is reached.
 
 use std::fmt;
 use std::path::Path;
@@ -10,160 +10,165 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use workloads::RunOptions;
 
-use crate::core::ComputingLimits;
+use crate::core::ComputeLimits;
 use crate::supervisor::{ExitStatus, StartError};
 
-/// Limits from the command line.
+/// Wall-clock and CPU time limits for runs, from the command line.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Budget {
-    /// Maximum time of a run, in seconds.
+pub struct RunLimits {
+    /// Maximum wall-clock time of a run, in seconds.
     pub wall_limit_s: Option<u64>,
-    /// Maximum processor time of a node, in seconds.
+    /// Maximum CPU time of a node, in seconds.
     pub cpu_limit_s: Option<u64>,
-    /// Whether an earlier run of this grading found the program in an endless loop.
+    /// Whether an earlier run of this grading found the program in an infinite loop.
     pub has_looped: bool,
 }
 
-/// Default limits, in seconds; twice the length of the run is added.
-const WALL_LIMIT_S: f64 = 300.0;
-const CPU_LIMIT_S: f64 = 60.0;
+/// Base of the default wall-clock limit. Twice the duration of the run is added to it.
+const BASE_WALL_LIMIT_S: f64 = 300.0;
+/// Base of the default CPU time limit. Twice the duration of the run is added to it.
+const BASE_CPU_LIMIT_S: f64 = 60.0;
 
-/// Lower bound of [`Budget::computing`], for runs with a short timeout.
-const MIN_COMPUTING: Duration = Duration::from_secs(2);
-/// Replaces the limit for requests once the program is known to have an endless loop.
-const COMPUTING_AFTER_LOOP: Duration = Duration::from_millis(300);
+/// Lower bound for the default limits in `compute_limits`, for runs with a short timeout.
+const MIN_COMPUTE_LIMIT: Duration = Duration::from_secs(2);
+/// CPU time limit per request once the program is known to have an infinite loop.
+const COMPUTE_LIMIT_AFTER_LOOP: Duration = Duration::from_millis(300);
 
 /// Time that nodes get to exit after their stdin is closed at the end of a run.
-pub(crate) const EXIT_GRACE: Duration = Duration::from_secs(1);
+pub(crate) const EXIT_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
-impl Budget {
-    /// Maximum time of a run of this length.
+impl RunLimits {
+    /// Returns the wall-clock limit for a run that lasts `length_s` seconds.
     fn wall_limit(self, length_s: f64) -> Duration {
-        let default = || Duration::from_secs_f64(WALL_LIMIT_S + 2.0 * length_s);
+        let default = || Duration::from_secs_f64(BASE_WALL_LIMIT_S + 2.0 * length_s);
         self.wall_limit_s.map_or_else(default, Duration::from_secs)
     }
 
-    /// Maximum processor time of a node in a run of this length.
+    /// Returns the CPU time limit per node for a run that lasts `length_s` seconds.
     #[must_use]
     pub fn cpu_limit(self, length_s: f64) -> Duration {
-        let default = || Duration::from_secs_f64(CPU_LIMIT_S + 2.0 * length_s);
+        let default = || Duration::from_secs_f64(BASE_CPU_LIMIT_S + 2.0 * length_s);
         self.cpu_limit_s.map_or_else(default, Duration::from_secs)
     }
 
-    /// Returns the CPU time that a node may spend in long computations without responding. That
-    /// is the timeout of the request, as in real time. If `--cpu-limit` is given, it is half of
-    /// that limit, because the node's start uses a part.
+    /// Returns the CPU time that a node may spend computing without responding.
+    ///
+    /// By default this is the request's timeout, as in real time. If `--cpu-limit` is given, it is
+    /// half of that limit, because the node's startup also uses CPU time.
     #[must_use]
-    pub fn computing(self, options: &RunOptions) -> ComputingLimits {
+    pub fn compute_limits(self, options: &RunOptions) -> ComputeLimits {
         let limit = |timeout_ms| match self.cpu_limit_s {
             Some(limit_s) => Duration::from_secs(limit_s) / 2,
-            None => Duration::from_millis(timeout_ms).max(MIN_COMPUTING),
+            None => Duration::from_millis(timeout_ms).max(MIN_COMPUTE_LIMIT),
         };
-        ComputingLimits {
+        ComputeLimits {
             init: limit(options.init_timeout),
             request: match self.has_looped && self.cpu_limit_s.is_none() {
-                true => COMPUTING_AFTER_LOOP,
+                true => COMPUTE_LIMIT_AFTER_LOOP,
                 false => limit(options.timeout),
             },
         }
     }
 }
 
-/// Why a run ended early.
+/// The reason why a run stopped early.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cause {
-    /// A request from outside, such as Ctrl-C.
-    Request(Arc<str>),
+pub enum StopReason {
+    /// An external request, such as Ctrl-C.
+    Interrupt(Arc<str>),
     /// A limit was reached.
     Limit(String),
-    /// The harness or the machine failed, so the run says nothing about the program.
-    Machine(String),
+    /// The harness or the host failed, so the run does not show whether the program is correct.
+    HostFailure(String),
 }
 
 /// A file system with less free space than this counts as full.
 const MIN_FREE_BYTES: u128 = 64 << 10;
 
-impl Cause {
-    /// The limit of processor time, if it ended this program; otherwise `None`.
+impl StopReason {
+    /// Returns a `Limit` reason if the process `name` was killed for exceeding its CPU time limit.
     #[must_use]
-    pub fn of_exit(name: &str, status: ExitStatus) -> Option<Self> {
-        let is_limit = matches!(status, ExitStatus::Spent(_));
+    pub fn from_exit_status(name: &str, status: ExitStatus) -> Option<Self> {
+        let is_limit = matches!(status, ExitStatus::CpuLimitExceeded(_));
         is_limit.then(|| Self::Limit(format!("{name} ended with {status}")))
     }
 
-    /// Returns the failure of the machine, if that is why a program could not be started.
+    /// Returns a `HostFailure` reason if the host, and not the program, caused this start error.
     #[must_use]
-    pub fn of_start(error: &StartError) -> Option<Self> {
+    pub fn from_start_error(error: &StartError) -> Option<Self> {
         let advice = "Check `ulimit -a` and the free memory, then run it again";
-        matches!(error, StartError::Machine { .. })
-            .then(|| Self::Machine(format!("{error}. {advice}")))
+        matches!(error, StartError::HostFailure { .. })
+            .then(|| Self::HostFailure(format!("{error}. {advice}")))
     }
 
-    /// Returns a failure of the machine if the file system of this directory is full.
+    /// Returns a `HostFailure` reason if the file system that contains `dir` is out of space or
+    /// inodes.
     #[must_use]
-    pub fn of_full_disk(dir: &Path) -> Option<Self> {
+    pub fn detect_full_disk(dir: &Path) -> Option<Self> {
         let disk = nix::sys::statvfs::statvfs(dir).ok()?;
         let free_bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
         // Some file systems report no sizes or no inode counts.
         let is_full = disk.blocks() > 0 && free_bytes < MIN_FREE_BYTES
             || disk.files() > 0 && disk.files_available() == 0;
-        is_full.then(|| Self::Machine(format!("the disk that holds {} is full", dir.display())))
+        is_full.then(|| Self::HostFailure(format!("the disk that holds {} is full", dir.display())))
     }
 
-    /// Whether the runs that would follow are cancelled as well.
+    /// Returns true for an external request, which also cancels all subsequent runs.
     #[must_use]
-    pub fn is_request(&self) -> bool {
-        matches!(self, Self::Request(_))
+    pub fn is_interrupt(&self) -> bool {
+        matches!(self, Self::Interrupt(_))
     }
 
     /// Returns the text that is recorded in the history.
     pub(crate) fn as_str(&self) -> &str {
         match self {
-            Self::Request(text) => text,
-            Self::Limit(text) | Self::Machine(text) => text,
+            Self::Interrupt(text) => text,
+            Self::Limit(text) | Self::HostFailure(text) => text,
         }
     }
 }
 
-impl fmt::Display for Cause {
+impl fmt::Display for StopReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&display_text(self.as_str()))
     }
 }
 
-/// Receives the causes that end runs early.
+/// Signals when a run must stop early, because of an external request or its wall-clock deadline.
 #[derive(Debug)]
-pub struct Stops {
+pub struct Cancellation {
     requests: mpsc::Receiver<Arc<str>>,
-    /// Limits of the runs.
-    pub budget: Budget,
+    /// The limits that apply to each run.
+    pub limits: RunLimits,
     /// Deadline of the current run, and its time limit.
     deadline: Option<(Instant, Duration)>,
 }
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "a run may take so much real time, whatever clock its nodes have"
+    reason = "the wall-clock limit applies even if the nodes use virtual time"
 )]
-impl Stops {
-    /// Receives requests from this channel.
+impl Cancellation {
+    /// Creates an instance that receives stop requests from `requests`. No deadline is set until
+    /// `start_run` is called.
     #[must_use]
-    pub fn new(requests: mpsc::Receiver<Arc<str>>, budget: Budget) -> Self {
+    pub fn new(requests: mpsc::Receiver<Arc<str>>, limits: RunLimits) -> Self {
         Self {
             requests,
-            budget,
+            limits,
             deadline: None,
         }
     }
 
-    /// Begins a run of this length, whose time is counted from now.
-    pub fn begin(&mut self, length_s: f64) {
-        let limit = self.budget.wall_limit(length_s);
+    /// Sets the wall-clock deadline for a run that starts now and lasts `length_s` seconds.
+    pub fn start_run(&mut self, length_s: f64) {
+        let limit = self.limits.wall_limit(length_s);
         self.deadline = Some((Instant::now() + limit, limit));
     }
 
-    /// Waits until the run must end; for ever if nothing can end it.
-    pub async fn next(&mut self) -> Cause {
+    /// Waits until the run must stop, and returns the reason. Never completes if there is no
+    /// deadline and no request arrives.
+    pub async fn cancelled(&mut self) -> StopReason {
         let deadline = self.deadline;
         let timeout = async {
             match deadline {
@@ -180,10 +185,10 @@ impl Stops {
         };
         tokio::select! {
             biased;
-            reason = request => Cause::Request(reason),
+            reason = request => StopReason::Interrupt(reason),
             () = timeout => {
                 let limit = self.deadline.take().map_or(0, |(_, limit)| limit.as_secs());
-                Cause::Limit(format!("it had had its time of {limit} s (--wall-limit)"))
+                StopReason::Limit(format!("it had had its time of {limit} s (--wall-limit)"))
             }
         }
     }
@@ -194,34 +199,46 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_run_ends_by_a_request_or_when_its_time_is_over() {
+    async fn stops_on_request_or_deadline() {
         let (sender, requests) = mpsc::channel(1);
-        let budget = Budget {
+        let limits = RunLimits {
             wall_limit_s: Some(0),
-            ..Budget::default()
+            ..RunLimits::default()
         };
-        let mut stops = Stops::new(requests, budget);
-        stops.begin(60.0);
-        sender.send(Arc::from("Ctrl-C")).await.expect("room");
-        assert_eq!(stops.next().await, Cause::Request(Arc::from("Ctrl-C")));
+        let mut stops = Cancellation::new(requests, limits);
+        stops.start_run(60.0);
+        sender
+            .send(Arc::from("Ctrl-C"))
+            .await
+            .expect("an open channel");
+        assert_eq!(
+            stops.cancelled().await,
+            StopReason::Interrupt(Arc::from("Ctrl-C"))
+        );
         drop(sender);
-        let cause = stops.next().await;
+        let cause = stops.cancelled().await;
         assert_eq!(
             cause.to_string(),
             "it exceeded the time limit of 0 s (--wall-limit)"
         );
-        assert!(!cause.is_request());
+        assert!(!cause.is_interrupt());
     }
 
     #[test]
-    fn longer_runs_may_take_longer_unless_something_else_is_allowed() {
-        let budget = Budget::default();
-        assert_eq!(budget.wall_limit(60.0), Duration::from_secs(420));
-        assert_eq!(budget.cpu_limit(60.0), Duration::from_secs(180));
+    fn limits_scale_with_duration_unless_overridden() {
+        let limits = RunLimits::default();
+        assert_eq!(limits.wall_limit(60.0), Duration::from_secs(420));
+        assert_eq!(limits.cpu_limit(60.0), Duration::from_secs(180));
         let options = RunOptions::default();
-        assert_eq!(budget.computing(&options).init, Duration::from_secs(10));
-        assert_eq!(budget.computing(&options).request, Duration::from_secs(5));
-        let given = Budget {
+        assert_eq!(
+            limits.compute_limits(&options).init,
+            Duration::from_secs(10)
+        );
+        assert_eq!(
+            limits.compute_limits(&options).request,
+            Duration::from_secs(5)
+        );
+        let given = RunLimits {
             wall_limit_s: Some(5),
             cpu_limit_s: Some(3),
             has_looped: false,
@@ -229,7 +246,7 @@ mod tests {
         assert_eq!(given.wall_limit(60.0), Duration::from_secs(5));
         assert_eq!(given.cpu_limit(60.0), Duration::from_secs(3));
         assert_eq!(
-            given.computing(&options).request,
+            given.compute_limits(&options).request,
             Duration::from_millis(1500)
         );
     }

@@ -1,11 +1,11 @@
-//! Runs one transcript case against real programs: lines in, lines out.
+//! Runs one transcript case against real processes: sends the input lines and checks the output.
 //!
-//! `pacing` decides when a line is sent, `record` what is kept of the output, and `note` describes
-//! the end; all three are pure. This module connects them to the `processes`.
+//! `pacing` decides when each line is sent, `output` stores the output, and `note` describes the
+//! result. These modules perform no I/O. This module connects them to `processes`.
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "a program has until its deadline"
+    reason = "transcript deadlines are in real time"
 )]
 
 mod note;
@@ -26,51 +26,56 @@ use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 use workloads::transcript::{Case, TranscriptResult};
 
-use crate::stop::Cause;
-use crate::supervisor::{Exit, ExitStatus, NodeEventKind, Program, StartError};
-use pacing::Pacing;
-use processes::Processes;
-use record::Record;
+use crate::stop::StopReason;
+use crate::supervisor::{ExitStatus, NodeEventKind, ProcessExit, Program, StartError};
+use pacing::Pacer;
+use processes::CaseProcesses;
+use record::OutputBuffer;
 
-/// Maximum time to exit after all expected output.
+/// Time that the program gets to exit after it has produced all expected output.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(300);
 /// Maximum time for the operating system to start a process.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Result of a case.
+/// The result of running one transcript case.
 #[derive(Debug)]
 pub struct TranscriptRun {
-    /// The expected output that is missing. Verdict and note also consider how the program ended.
+    /// The result of comparing the output with the expectation. Its verdict and note also reflect
+    /// how the program terminated.
     pub result: TranscriptResult,
-    /// How the program ended.
-    pub ending: Ending,
-    /// The last lines of its stderr.
+    /// The way in which the program terminated.
+    pub termination: Termination,
+    /// The last lines of the program's stderr.
     pub stderr_tail: Vec<String>,
     /// Running time of the program.
-    pub time: Duration,
+    pub elapsed: Duration,
 }
 
-/// How a program in a transcript ended.
+/// The way in which a program terminated in a transcript case.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ending {
+pub enum Termination {
     /// The process could not be started.
-    NotStarted(StartError),
-    /// It exited by itself.
+    StartFailed(StartError),
+    /// The program exited without being stopped by the harness.
     Exited(ExitStatus),
-    /// It was stopped after all expected output; a program need not exit at the end of its input.
+    /// The program was stopped after it produced all expected output. It is not required to exit on
+    /// EOF.
     Stopped,
-    /// It was stopped at the timeout.
+    /// The program was stopped at the timeout.
     TimedOut,
-    /// It was stopped because it wrote too much.
-    TooMuch,
+    /// The program was stopped because it exceeded the output limit.
+    OutputLimitExceeded,
 }
 
-/// Runs a case in a directory: the program works in `DIR/program`, and its stderr is beside it. A
-/// program that uses more processor time than `cpu` is stopped; missing output then makes the
-/// verdict unknown, not invalid.
+/// Runs a transcript case. The program's working directory is `DIR/program`, and its stderr log is
+/// next to that.
+///
+/// A program that uses more CPU time than `cpu` is stopped. Missing output then makes the verdict
+/// unknown instead of invalid.
 ///
 /// # Errors
-/// If the directory cannot be created, or the machine is out of a resource.
+///
+/// Fails if the directory cannot be created, or the host runs out of a resource.
 pub async fn run_transcript(
     case: &Case,
     program: &Program,
@@ -80,69 +85,72 @@ pub async fn run_transcript(
     let now = Instant::now();
     let mut session = Session {
         case,
-        processes: Processes::start(case, program, dir, cpu)?,
+        processes: CaseProcesses::start(case, program, dir, cpu)?,
         running: 0,
-        blamed: case
+        reported_process: case
             .nodes
             .iter()
             .position(|node| !case.peers.contains_key(node))
             .unwrap_or(0),
         pause_end: None,
-        pacing: Pacing::new(&case.input, Duration::from_millis(case.limit_ms())),
-        record: Record::default(),
+        pacer: Pacer::new(&case.input, Duration::from_millis(case.time_limit_ms())),
+        output: OutputBuffer::default(),
         services: Services::new(0),
         started: None,
         deadline: now + START_TIMEOUT,
         complete: false,
         input_ended: false,
     };
-    let ending = session.run().await;
+    let termination = session.run().await;
     let time = session.elapsed();
     session.shut_down().await;
-    let stderr_tail = session.processes.0[session.blamed]
+    let stderr_tail = session.processes.0[session.reported_process]
         .supervisor
         .stderr_tail(0);
-    let mut result = case.judge(&session.record.lines);
-    let failure = match &ending {
-        Ending::NotStarted(error) => Cause::of_start(error),
-        _ => Cause::of_full_disk(dir).filter(|_| result.verdict == Verdict::Invalid),
+    let mut result = case.check(&session.output.lines);
+    let failure = match &termination {
+        Termination::StartFailed(error) => StopReason::from_start_error(error),
+        _ => StopReason::detect_full_disk(dir).filter(|_| result.verdict == Verdict::Invalid),
     };
     if let Some(failure) = failure {
         return Err(io::Error::other(failure.to_string()));
     }
-    let outcome = note::Outcome {
+    let outcome = note::CaseOutcome {
         case,
-        ending: &ending,
-        record: &session.record,
+        termination: &termination,
+        output: &session.output,
         stderr_tail: &stderr_tail,
-        flush_hint: program.language().map(|language| language.flush),
+        flush_hint: program.language().map(|language| language.flush_hint),
     };
-    result.note = outcome.note(&result);
-    if matches!(ending, Ending::Exited(ExitStatus::Spent(_))) {
+    result.note = outcome.format_note(&result);
+    if matches!(
+        termination,
+        Termination::Exited(ExitStatus::CpuLimitExceeded(_))
+    ) {
         result.verdict = result.verdict.min(Verdict::Unknown);
     } else if outcome.is_fatal() {
         result.verdict = Verdict::Invalid;
     }
     Ok(TranscriptRun {
         result,
-        ending,
+        termination,
         stderr_tail,
-        time,
+        elapsed: time,
     })
 }
 
 /// State of a case while its program runs.
 struct Session<'a> {
     case: &'a Case,
-    processes: Processes,
+    processes: CaseProcesses,
     /// Number of processes that have started.
     running: usize,
-    /// The process whose stderr is shown.
-    blamed: usize,
-    /// When the pause before the next line of input ends.
+    /// Index of the process whose stderr is shown.
+    reported_process: usize,
+    /// The end of the pause before the next input line.
     pause_end: Option<Duration>,
-    pacing: Pacing<'a>,
-    record: Record,
+    pacer: Pacer<'a>,
+    output: OutputBuffer,
     services: Services,
     started: Option<Instant>,
     deadline: Instant,
@@ -153,22 +161,23 @@ struct Session<'a> {
 
 impl Session<'_> {
     /// Runs the program until there is nothing more to wait for.
-    async fn run(&mut self) -> Ending {
+    async fn run(&mut self) -> Termination {
         loop {
             let now = self.elapsed();
             self.send_input(now);
-            let wake = self.wake(now);
+            let wake = self.next_wakeup(now);
             tokio::select! {
-                (number, event) = self.processes.next() => {
-                    if let Some(ending) = self.on_event(event) {
-                        self.blamed = number;
-                        return ending;
+                (number, event) = self.processes.next_event() => {
+                    if let Some(termination) = self.on_event(event) {
+                        self.reported_process = number;
+                        return termination;
                     }
                 }
-                // An exit is reported when what the process left is killed, which may take long.
+                // Do not time out once a process has exited. The exit is only reported after its
+                // descendants are killed, which can be slow.
                 () = sleep_until(wake), if !self.processes.has_exited() => {
                     if Instant::now() >= self.deadline && !self.processes.has_exited() {
-                        return if self.complete { Ending::Stopped } else { Ending::TimedOut };
+                        return if self.complete { Termination::Stopped } else { Termination::TimedOut };
                     }
                 }
             }
@@ -180,52 +189,55 @@ impl Session<'_> {
             .map_or(Duration::ZERO, |started| started.elapsed())
     }
 
-    /// When to check again if there is no event.
-    fn wake(&self, now: Duration) -> Instant {
-        match (self.started, self.pause_end.or(self.pacing.wake())) {
+    /// Returns the time at which to wake up if no event arrives.
+    fn next_wakeup(&self, now: Duration) -> Instant {
+        match (self.started, self.pause_end.or(self.pacer.deadline())) {
             (Some(started), Some(wake)) if wake > now => self.deadline.min(started + wake),
             _ => self.deadline,
         }
     }
 
     fn send_input(&mut self, now: Duration) {
-        while self.started.is_some() && !self.input_ended && !self.pacing.is_waiting(now) {
-            let (index, pause) = (self.pacing.sent, Duration::from_millis(self.case.pause_ms));
+        while self.started.is_some() && !self.input_ended && !self.pacer.is_waiting(now) {
+            let (index, pause) = (self.pacer.sent, Duration::from_millis(self.case.pause_ms));
             if index > 0 && now < *self.pause_end.get_or_insert(now + pause) {
                 return;
             }
-            if self.pacing.is_done(now) {
+            if self.pacer.is_done(now) {
                 return self.end_input();
             }
-            let Some(line) = self.case.input_line(index, &self.record.lines) else {
+            let Some(line) = self.case.input_line(index, &self.output.lines) else {
                 return;
             };
-            self.pacing.take(now);
+            self.pacer.next_line(now);
             self.pause_end = None;
-            self.processes.0[self.case.receiver(&line).unwrap_or(0)].input(line);
+            self.processes.0[self.case.receiver_index(&line).unwrap_or(0)].send_input(line);
         }
     }
 
     fn end_input(&mut self) {
-        // Nodes go on hearing each other.
+        // In a multi-node case, stdin stays open so that nodes keep receiving each other's
+        // messages.
         if self.case.nodes.is_empty() {
             self.processes.0[0].supervisor.close_stdin(0);
-            self.record.input_ends();
+            self.output.mark_input_closed();
         }
         self.input_ended = true;
         self.check_complete();
     }
 
-    fn on_event(&mut self, kind: NodeEventKind) -> Option<Ending> {
+    fn on_event(&mut self, kind: NodeEventKind) -> Option<Termination> {
         match kind {
             NodeEventKind::Started { .. } => {
                 let now = Instant::now();
                 self.running += 1;
                 self.started = (self.running == self.processes.0.len()).then_some(now);
-                self.deadline = now + Duration::from_millis(self.case.limit_ms());
+                self.deadline = now + Duration::from_millis(self.case.time_limit_ms());
             }
-            NodeEventKind::StartFailed(error) => return Some(Ending::NotStarted(error)),
-            NodeEventKind::Exited(Exit { status, .. }) => return Some(Ending::Exited(status)),
+            NodeEventKind::StartFailed(error) => return Some(Termination::StartFailed(error)),
+            NodeEventKind::Exited(ProcessExit { status, .. }) => {
+                return Some(Termination::Exited(status));
+            }
             NodeEventKind::Lines(batch) => {
                 for line in batch.iter() {
                     self.on_line(line);
@@ -235,45 +247,47 @@ impl Session<'_> {
             NodeEventKind::Unterminated(_) => {}
             NodeEventKind::PartialLine(line) => self.on_line(&line),
         }
-        if self.record.is_full() {
-            return Some(Ending::TooMuch);
+        if self.output.is_full() {
+            return Some(Termination::OutputLimitExceeded);
         }
         self.check_complete();
         None
     }
 
     fn on_line(&mut self, line: &[u8]) {
-        let Some(line) = self.record.push(line) else {
+        let Some(line) = self.output.push(line) else {
             return;
         };
         let request = Envelope::parse(line.as_bytes()).ok();
-        // A case may play a service itself.
-        let service = request.as_ref().and_then(|one| Service::at(&one.dest));
+        // If the case scripts a service's messages, the built-in service must not respond.
+        let service = request
+            .as_ref()
+            .and_then(|one| Service::from_address(&one.dest));
         let service = service.filter(|service| !self.case.has_input_from(service.name()));
-        match (request.zip(service), self.case.receiver(line)) {
+        match (request.zip(service), self.case.receiver_index(line)) {
             (_, Some(node)) => self.processes.0[node].forward(line),
             (Some((Envelope { src, dest, body }, service)), None) => {
                 let reply = self.services.execute(service, &src, body);
                 let line = json!({"src": dest, "dest": src, "body": reply.body}).to_string();
-                self.processes.0[self.case.receiver(&line).unwrap_or(0)].forward(&line);
+                self.processes.0[self.case.receiver_index(&line).unwrap_or(0)].forward(&line);
             }
-            (None, None) => self.pacing.on_output(line),
+            (None, None) => self.pacer.on_output(line),
         }
     }
 
-    /// Once all expected output has arrived, the program has a little time to exit by itself.
+    /// Shortens the deadline to `EXIT_TIMEOUT` once all expected output has arrived.
     fn check_complete(&mut self) {
-        if self.complete || !self.input_ended || self.record.lines.len() < self.case.expected.len()
+        if self.complete || !self.input_ended || self.output.lines.len() < self.case.expected.len()
         {
             return;
         }
-        if self.case.judge(&self.record.lines).is_complete {
+        if self.case.check(&self.output.lines).is_complete {
             self.complete = true;
             self.deadline = self.deadline.min(Instant::now() + EXIT_TIMEOUT);
         }
     }
 
-    /// Stops all processes, and takes the events that arrived before.
+    /// Stops all processes, and handles the events that are still queued.
     async fn shut_down(&mut self) {
         for number in 0..self.processes.0.len() {
             self.processes.0[number].supervisor.shutdown().await;

@@ -7,15 +7,17 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
 
-use crate::calls::Calls;
-use crate::{Failure, Message, Outputs};
+use crate::calls::PendingCalls;
+use crate::{ErrorReply, Message, Outputs};
 
-/// The line in storage that marks an incarnation. Records are JSON, so none can equal it.
-pub(crate) const INCARNATION: &str = "life";
+/// The storage line that marks a new incarnation. It is not valid JSON, so it cannot be confused
+/// with a record.
+pub(crate) const INCARNATION_MARKER: &str = "life";
 
-/// The interface of a node to its environment. It collects effects, which the driver executes.
+/// A node's interface to its environment. Collects the node's effects for the driver to execute.
 ///
-/// Bodies are anything that serialises to a JSON object; `()` is a body without further fields.
+/// A message body can be any value that serializes to a JSON object. Pass `()` for a body without
+/// additional fields.
 #[derive(Debug)]
 pub struct Context {
     pub(crate) node_id: String,
@@ -24,15 +26,16 @@ pub struct Context {
     pub(crate) wall_offset_ns: i64,
     pub(crate) out: Outputs,
     pub(crate) timers: BTreeMap<&'static str, u64>,
-    pub(crate) calls: Calls,
+    pub(crate) calls: PendingCalls,
     rng: ChaCha8Rng,
-    replies: u64,
+    next_reply_id: u64,
     earlier_incarnations: u64,
     incarnation: Option<u64>,
-    last_call: u64,
+    last_call_id: u64,
 }
 
 impl Context {
+    /// Creates the context of a node that has not yet received `init`.
     pub(crate) fn new(seed: u64, wall_offset_ns: i64, earlier_incarnations: u64) -> Self {
         Self {
             node_id: String::new(),
@@ -41,63 +44,68 @@ impl Context {
             wall_offset_ns,
             out: Outputs::default(),
             timers: BTreeMap::new(),
-            calls: Calls::default(),
+            calls: PendingCalls::default(),
             rng: ChaCha8Rng::seed_from_u64(seed),
-            replies: 0,
+            next_reply_id: 0,
             earlier_incarnations,
             incarnation: None,
-            last_call: 0,
+            last_call_id: 0,
         }
     }
 
-    /// This node's id; empty before `init`.
+    /// Returns this node's ID, which is empty before `init`.
     #[must_use]
     pub fn node_id(&self) -> &str {
         &self.node_id
     }
 
-    /// The ids of all other nodes.
+    /// Returns the IDs of all other nodes.
     pub fn peers(&self) -> impl Iterator<Item = &str> {
         let others = self.node_ids.iter().filter(|id| **id != self.node_id);
         others.map(String::as_str)
     }
 
-    /// The first of all nodes, which is the same for each of them.
+    /// Returns the first node ID from `init`, which is the same on every node. It is empty before
+    /// `init`.
     #[must_use]
     pub fn primary(&self) -> &str {
         self.node_ids.first().map_or("", String::as_str)
     }
 
-    /// Monotonic time, from an arbitrary origin before the start.
+    /// Returns the monotonic time in nanoseconds, from an arbitrary origin.
     #[must_use]
     pub fn now_ns(&self) -> u64 {
         self.now_ns
     }
 
-    /// Wall-clock time since 1970. It may jump.
+    /// Returns the wall-clock time in nanoseconds since the Unix epoch. This clock can jump.
     #[must_use]
     pub fn wall_ns(&self) -> u64 {
         self.now_ns.saturating_add_signed(self.wall_offset_ns)
     }
 
-    /// The node's random number generator.
+    /// Returns the node's seeded random number generator.
     pub fn rng(&mut self) -> &mut ChaCha8Rng {
         &mut self.rng
     }
 
-    /// The number of this incarnation, from 1, unique among those of the node. The first use is
-    /// stored; an incarnation that never calls this is not counted.
+    /// Returns the incarnation number, which starts at 1 and is unique across restarts of the node.
+    /// The first call appends a marker to storage. An incarnation that never calls this method is
+    /// not counted.
     pub fn incarnation(&mut self) -> u64 {
         if let Some(incarnation) = self.incarnation {
             return incarnation;
         }
-        self.out.stored.extend_from_slice(INCARNATION.as_bytes());
+        self.out
+            .stored
+            .extend_from_slice(INCARNATION_MARKER.as_bytes());
         self.out.stored.push(b'\n');
         *self.incarnation.insert(self.earlier_incarnations + 1)
     }
 
-    /// Appends a record to storage, which [`Node::recover`](crate::Node::recover) gets in later
-    /// incarnations. It is durable before anything sent in this step leaves the node.
+    /// Appends a record to storage. After a restart, it is passed to
+    /// [`Node::recover`](crate::Node::recover). The record is durable before any message from this
+    /// step leaves the node.
     pub fn store(&mut self, record: &impl Serialize) {
         // Writing to memory cannot fail, and all keys of records are valid in JSON.
         let _ = serde_json::to_writer(&mut self.out.stored, record);
@@ -110,10 +118,10 @@ impl Context {
         self.out.stderr.push(b'\n');
     }
 
-    /// Schedules [`Node::timer`](crate::Node::timer) with this name after this delay. There is one
-    /// timer per name; setting it again replaces it.
-    pub fn set_timer(&mut self, name: &'static str, after_ns: u64) {
-        self.timers.insert(name, self.now_ns + after_ns);
+    /// Schedules a call to [`Node::on_timer`](crate::Node::on_timer) after `delay_ns` nanoseconds.
+    /// Replaces any timer with the same name.
+    pub fn set_timer(&mut self, name: &'static str, delay_ns: u64) {
+        self.timers.insert(name, self.now_ns + delay_ns);
     }
 
     /// Cancels a timer.
@@ -123,7 +131,7 @@ impl Context {
 
     /// Sends a message without expecting a reply.
     pub fn send(&mut self, dest: &str, kind: &str, body: impl Serialize) {
-        let head = Head {
+        let head = BodyHeader {
             kind,
             msg_id: None,
             in_reply_to: None,
@@ -142,7 +150,7 @@ impl Context {
         self.reply_from(&node_id, &request.src, msg_id, kind, body);
     }
 
-    /// Replies to a request of which only the client and the id were kept.
+    /// Replies to a request that is identified by its client and `msg_id`.
     pub fn reply_to(&mut self, client: &str, msg_id: &RawValue, kind: &str, body: impl Serialize) {
         let node_id = self.node_id.clone();
         self.reply_from(&node_id, client, msg_id, kind, body);
@@ -156,51 +164,53 @@ impl Context {
         kind: &str,
         body: impl Serialize,
     ) {
-        let head = Head {
+        let head = BodyHeader {
             kind,
-            msg_id: Some(self.replies),
+            msg_id: Some(self.next_reply_id),
             in_reply_to: Some(msg_id),
         };
-        self.replies += 1;
+        self.next_reply_id += 1;
         write_line(&mut self.out.stdout, node_id, client, &head, &body);
     }
 
     /// Replies to a request with an error.
-    pub fn reply_error(&mut self, request: &Message, failure: &Failure) {
+    pub fn reply_error(&mut self, request: &Message, failure: &ErrorReply) {
         #[derive(Serialize)]
         struct Body<'a> {
             code: i64,
             text: &'a str,
         }
-        let Failure { code, text } = failure;
+        let ErrorReply { code, text } = failure;
         self.reply(request, "error", Body { code: *code, text });
     }
 
-    /// Calls a peer: the message is sent now, and again every `retry_ns` until the peer replies
-    /// with anything but an error. This tolerates lost, duplicated and reordered messages and
-    /// restarts of the peer, which may get the message several times, also after its reply. Returns
-    /// the call's id, which [`Node::answered`](crate::Node::answered) gets exactly once.
+    /// Sends an RPC to a peer, and resends it every `retry_ns` nanoseconds until the peer sends a
+    /// reply that is not an error. Returns the call ID, which is passed to
+    /// [`Node::on_reply`](crate::Node::on_reply) exactly once.
+    ///
+    /// This tolerates lost, duplicated and reordered messages, and restarts of the peer. The peer
+    /// may receive the request several times, even after it has replied.
     pub fn call(&mut self, dest: &str, kind: &str, body: impl Serialize, retry_ns: u64) -> u64 {
-        let line = self.request(dest, kind, &body);
+        let line = self.send_request(dest, kind, &body);
         self.calls
-            .add(self.last_call, dest, line, self.now_ns, retry_ns);
-        self.last_call
+            .insert(self.last_call_id, dest, line, self.now_ns, retry_ns);
+        self.last_call_id
     }
 
-    /// Asks a service, once. Returns the id with which [`Node::answered`](crate::Node::answered)
-    /// gets the reply, which may be an error.
-    pub fn ask(&mut self, service: Service, kind: &str, body: impl Serialize) -> u64 {
-        self.request(service.name(), kind, &body);
-        self.last_call
+    /// Sends a request to a service, without retries. Returns the call ID, which is passed to
+    /// [`Node::on_reply`](crate::Node::on_reply) with the reply. The reply may be an error.
+    pub fn call_service(&mut self, service: Service, kind: &str, body: impl Serialize) -> u64 {
+        self.send_request(service.name(), kind, &body);
+        self.last_call_id
     }
 
-    /// Sends a request with the next id, and returns its line.
-    fn request(&mut self, dest: &str, kind: &str, body: &impl Serialize) -> Vec<u8> {
+    /// Sends a request with the next call ID, and returns the serialized line.
+    fn send_request(&mut self, dest: &str, kind: &str, body: &impl Serialize) -> Vec<u8> {
         // A reply to a call of an earlier incarnation must not match a call of this one.
-        self.last_call = self.last_call.max(self.incarnation() << 32) + 1;
-        let head = Head {
+        self.last_call_id = self.last_call_id.max(self.incarnation() << 32) + 1;
+        let head = BodyHeader {
             kind,
-            msg_id: Some(self.last_call),
+            msg_id: Some(self.last_call_id),
             in_reply_to: None,
         };
         let mut line = Vec::new();
@@ -209,21 +219,22 @@ impl Context {
         line
     }
 
-    /// Cancels a call; a reply that is still in flight is ignored.
+    /// Cancels a call. A reply that is still in flight is ignored.
     pub fn cancel_call(&mut self, call: u64) {
         self.calls.cancel(call);
     }
 }
 
-/// The fields that come first in a body.
-struct Head<'a> {
+/// The protocol fields at the start of a message body.
+struct BodyHeader<'a> {
     kind: &'a str,
     msg_id: Option<u64>,
     in_reply_to: Option<&'a RawValue>,
 }
 
-/// Writes a whole line: envelope, head, the body's own fields. Writing to memory cannot fail.
-fn write_line(out: &mut Vec<u8>, src: &str, dest: &str, head: &Head, body: &impl Serialize) {
+/// Serializes a message as one line: the envelope, the header, and then the fields of `body`.
+/// Errors are ignored, because writing to memory cannot fail.
+fn write_line(out: &mut Vec<u8>, src: &str, dest: &str, head: &BodyHeader, body: &impl Serialize) {
     let json = |out: &mut Vec<u8>, label: &str, text: &str| {
         out.extend_from_slice(label.as_bytes());
         let _ = serde_json::to_writer(out, text);
@@ -242,7 +253,7 @@ fn write_line(out: &mut Vec<u8>, src: &str, dest: &str, head: &Head, body: &impl
     let fields = out.len();
     let _ = serde_json::to_writer(&mut *out, body);
     match &out[fields..] {
-        // The body's opening brace becomes the comma after the head.
+        // Replace the body's opening brace with a comma, to merge its fields with the header.
         [b'{', b'"', ..] => out[fields] = b',',
         _ => {
             out.truncate(fields);
@@ -268,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reply_repeats_the_number_as_it_was_written() {
+    fn reply_echoes_msg_id_verbatim() {
         let mut ctx = context();
         let line = br#"{"src":"c1","dest":"n0","body":{"type":"read","msg_id":1.50}}"#;
         let request = Message::parse(line).expect("well-formed");
@@ -286,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn calls_of_two_lives_never_share_an_id() {
+    fn call_ids_are_unique_across_incarnations() {
         let mut first = context();
         let (a, b) = (
             first.call("n1", "x", (), 1_000),
@@ -299,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wall_clock_is_the_clock_with_an_offset() {
+    fn wall_clock_is_monotonic_clock_plus_offset() {
         let mut ctx = Context::new(1, 1_700_000_000_000_000_000, 0);
         ctx.now_ns = 5;
         assert_eq!(ctx.wall_ns(), 1_700_000_000_000_000_005);

@@ -7,25 +7,26 @@ use protocol::number;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// A JSON value with a total order: first numbers, by value, then all others, by their text.
-/// Elements are equal if their texts are.
+/// A JSON value with a total order. Numbers come first and are ordered by value. All other values
+/// are ordered by their JSON text. Two elements are equal if their JSON texts are equal.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(untagged, from = "Value")]
 pub(crate) enum Element {
-    /// The usual one, which is compared and copied without its text.
+    /// A non-negative integer. This common case is compared and cloned without allocation.
     Whole(u64),
     Other(Box<Value>),
 }
 
 impl From<Value> for Element {
     fn from(value: Value) -> Self {
-        let whole = value.as_u64().map(Self::Whole);
-        whole.unwrap_or_else(|| Self::Other(Box::new(value)))
+        let integer = value.as_u64().map(Self::Whole);
+        integer.unwrap_or_else(|| Self::Other(Box::new(value)))
     }
 }
 
 impl Element {
-    pub(crate) fn value(&self) -> Cow<'_, Value> {
+    /// Returns the element as a JSON value.
+    pub(crate) fn to_value(&self) -> Cow<'_, Value> {
         match self {
             Self::Whole(number) => Cow::Owned((*number).into()),
             Self::Other(value) => Cow::Borrowed(value),
@@ -33,8 +34,8 @@ impl Element {
     }
 }
 
-/// Compares values by their texts, which gives the same order on all nodes.
-pub(crate) fn by_text(a: &Value, b: &Value) -> Ordering {
+/// Compares values by their JSON text, which gives the same order on all nodes.
+pub(crate) fn compare_by_json(a: &Value, b: &Value) -> Ordering {
     a.to_string().cmp(&b.to_string())
 }
 
@@ -43,13 +44,13 @@ impl Ord for Element {
         if let (Self::Whole(a), Self::Whole(b)) = (self, other) {
             return a.cmp(b);
         }
-        match (&*self.value(), &*other.value()) {
+        match (&*self.to_value(), &*other.to_value()) {
             (Value::Number(a), Value::Number(b)) => {
                 number::compare(a, b).then_with(|| a.as_str().cmp(b.as_str()))
             }
             (Value::Number(_), _) => Ordering::Less,
             (_, Value::Number(_)) => Ordering::Greater,
-            (a, b) => by_text(a, b),
+            (a, b) => compare_by_json(a, b),
         }
     }
 }
@@ -74,7 +75,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn numbers_come_first_and_by_value() {
+    fn numbers_sort_first_and_by_value() {
         let text = r#"["b",10,9,"a",null,9.0,18446744073709551617,9]"#;
         let set: BTreeSet<Element> = serde_json::from_str(text).expect("elements");
         assert_eq!(

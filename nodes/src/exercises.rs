@@ -1,4 +1,5 @@
-//! The reference programs of exercises. They are in Python, for teachers to read and change.
+//! Reference solutions for the exercises. They are written in Python so that teachers can read and
+//! change them.
 
 use serde_json::Value;
 
@@ -25,7 +26,8 @@ programs! {
     "two-phase-commit",
 }
 
-/// The program of an exercise with the module that it imports, as one text for `python3 -c`.
+/// Returns the reference solution of an exercise, bundled with its `node` module as one script for
+/// `python3 -c`. Returns `None` if there is no such exercise.
 #[must_use]
 pub fn exercise_program(name: &str) -> Option<String> {
     let (_, program) = PROGRAMS.iter().find(|(other, _)| *other == name)?;

@@ -1,8 +1,8 @@
-//! Bugs as the code of nodes tests for them.
+//! The bugs that can be injected into reference nodes.
 
-/// A bug, as tested for in the code of a node.
+/// An injectable bug. The reference nodes check for these values to decide when to misbehave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Flaw {
+pub(crate) enum Bug {
     // Any node.
     ForgetsOnKill,
     NoGossip,
@@ -67,7 +67,7 @@ pub(crate) enum Flaw {
     HidesLast,
     OneLog,
     OffsetIsMessage,
-    /// Also transactions.
+    /// Also applies to the transaction nodes.
     AbortsTooLate,
     // txn-list-append
     BuffersAppends,
@@ -89,7 +89,7 @@ pub(crate) enum Flaw {
     DigitsAreNumbers,
     CountsWrites,
     FirstWriteWins,
-    /// Also anti-entropy.
+    /// Also applies to anti-entropy.
     CountsOffered,
     // vector-kv
     LastWriteWins,
@@ -114,11 +114,11 @@ pub(crate) enum Flaw {
 
 /// The bug that a node was built with, if any.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Flaws(pub(crate) Option<Flaw>);
+pub(crate) struct InjectedBug(pub(crate) Option<Bug>);
 
-impl Flaws {
-    /// Whether the node has this bug.
-    pub(crate) fn has(self, flaw: Flaw) -> bool {
-        self.0 == Some(flaw)
+impl InjectedBug {
+    /// Returns whether the node has this bug.
+    pub(crate) fn has(self, bug: Bug) -> bool {
+        self.0 == Some(bug)
     }
 }

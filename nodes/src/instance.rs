@@ -1,36 +1,36 @@
-//! A node without a process: driven by lines of input and an external clock.
+//! An in-process node, driven by input lines and an external clock.
 
 use protocol::Service;
 use serde::Deserialize;
 
-use crate::context::{Context, INCARNATION};
-use crate::{Failure, Message, Node};
+use crate::context::{Context, INCARNATION_MARKER};
+use crate::{ErrorReply, Message, Node};
 
-/// The parameters of an instance.
+/// The configuration of an [`Instance`].
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Setup<'a> {
-    /// Seed of the node's random stream.
+pub struct InstanceConfig<'a> {
+    /// Seed for the node's random number generator.
     pub seed: u64,
-    /// The wall clock minus the `now_ns` of [`Instance::on_line`].
+    /// Offset of the wall clock from the `now_ns` passed to [`Instance::on_line`], in nanoseconds.
     pub wall_offset_ns: i64,
-    /// The concatenated [`Outputs::stored`] of all earlier incarnations; empty for a new node. A
-    /// last line without its newline is ignored: it was torn.
+    /// The concatenated [`Outputs::stored`] of all earlier incarnations, or empty for a new node. A
+    /// last line without a newline is treated as a torn write and ignored.
     pub storage: &'a [u8],
 }
 
 /// The outputs of one step. `stored` must be durable before `stdout` leaves the node.
 #[derive(Debug, Default)]
 pub struct Outputs {
-    /// To be appended to the node's storage.
+    /// Bytes to append to the node's storage.
     pub stored: Vec<u8>,
-    /// Lines to the network, each with its newline.
+    /// Messages to send, as newline-terminated lines.
     pub stdout: Vec<u8>,
-    /// Lines for the log, each with its newline.
+    /// Log output, as newline-terminated lines.
     pub stderr: Vec<u8>,
 }
 
 impl Outputs {
-    /// The lines of `stdout` without their newlines.
+    /// Returns the lines of `stdout` without their newlines.
     pub fn lines(&self) -> impl Iterator<Item = &[u8]> {
         self.stdout.split_inclusive(|b| *b == b'\n').map(|line| {
             let end = line.len() - usize::from(line.ends_with(b"\n"));
@@ -39,30 +39,32 @@ impl Outputs {
     }
 }
 
-/// A running node.
+/// A node that runs in process.
 ///
-/// To kill it, drop it; to restart it, build a new one with everything that was stored.
+/// To kill the node, drop the instance. To restart it, create a new instance with everything that
+/// the node has stored.
 pub struct Instance {
     node: Box<dyn Node>,
     ctx: Context,
 }
 
 impl Instance {
-    /// Starts a node. [`build`](crate::build) does this with a reference node.
+    /// Creates an instance and recovers the node's state from storage. Use [`build`](crate::build)
+    /// for a reference node.
     #[must_use]
-    pub fn new(mut node: Box<dyn Node>, setup: Setup) -> Self {
+    pub fn new(mut node: Box<dyn Node>, config: InstanceConfig) -> Self {
         let mut incarnations = 0;
-        for record in records(setup.storage) {
+        for record in records(config.storage) {
             match record {
-                INCARNATION => incarnations += 1,
+                INCARNATION_MARKER => incarnations += 1,
                 _ => node.recover(record),
             }
         }
-        let ctx = Context::new(setup.seed, setup.wall_offset_ns, incarnations);
+        let ctx = Context::new(config.seed, config.wall_offset_ns, incarnations);
         Self { node, ctx }
     }
 
-    /// Sets the wall clock.
+    /// Sets the offset of the wall clock from the monotonic clock, in nanoseconds.
     pub fn set_wall_offset_ns(&mut self, wall_offset_ns: i64) {
         self.ctx.wall_offset_ns = wall_offset_ns;
     }
@@ -78,14 +80,18 @@ impl Instance {
         std::mem::take(&mut self.ctx.out)
     }
 
-    /// When [`Instance::on_timer`] must be called next; `None` if nothing is scheduled.
+    /// Returns the time at which [`Instance::on_timer`] must be called next, or `None` if nothing
+    /// is scheduled.
     #[must_use]
     pub fn next_deadline_ns(&self) -> Option<u64> {
         let timer = self.ctx.timers.values().min().copied();
-        timer.into_iter().chain(self.ctx.calls.next_due_ns()).min()
+        timer
+            .into_iter()
+            .chain(self.ctx.calls.next_retry_ns())
+            .min()
     }
 
-    /// Runs all timers and retries that are due. Calling it too early or too often does nothing.
+    /// Runs all timers and retries that are due. Has no effect if none is due.
     pub fn on_timer(&mut self, now_ns: u64) -> Outputs {
         self.ctx.now_ns = now_ns;
         let timers = &self.ctx.timers;
@@ -94,9 +100,9 @@ impl Instance {
         let due: Vec<_> = due.into_iter().map(|t| *t.0).collect();
         for name in due {
             self.ctx.timers.remove(name);
-            self.node.timer(&mut self.ctx, name);
+            self.node.on_timer(&mut self.ctx, name);
         }
-        self.ctx.calls.repeat(now_ns, &mut self.ctx.out.stdout);
+        self.ctx.calls.retry_due(now_ns, &mut self.ctx.out.stdout);
         std::mem::take(&mut self.ctx.out)
     }
 
@@ -105,20 +111,21 @@ impl Instance {
             return self.on_init(message);
         }
         if let Some(call) = message.in_reply_to {
-            // An error does not complete a call: a peer sends one before it is initialised.
+            // An error does not complete a call, because a peer that is not yet initialized replies
+            // with one.
             let completes = message.kind != "error" && self.ctx.calls.complete(call, &message.src);
-            if completes || Service::at(&message.src).is_some() {
-                self.node.answered(&mut self.ctx, call, message);
+            if completes || Service::from_address(&message.src).is_some() {
+                self.node.on_reply(&mut self.ctx, call, message);
             }
             return;
         }
         if self.ctx.node_ids.iter().any(|id| *id == message.src) {
-            if let Err(failure) = self.node.peer(&mut self.ctx, message) {
+            if let Err(failure) = self.node.on_peer_message(&mut self.ctx, message) {
                 let Message { kind, src, .. } = message;
                 let text = format!("Ignored {kind} from {src}: {}", failure.text);
                 self.ctx.log(&text);
             }
-        } else if let Err(failure) = self.node.handle(&mut self.ctx, message) {
+        } else if let Err(failure) = self.node.on_request(&mut self.ctx, message) {
             self.ctx.reply_error(message, &failure);
         }
     }
@@ -129,20 +136,20 @@ impl Instance {
             Ok(first) => {
                 self.ctx.reply(message, "init_ok", ());
                 if first {
-                    self.node.start(&mut self.ctx);
+                    self.node.on_start(&mut self.ctx);
                 }
             }
         }
     }
 
-    /// Takes the node ids from `init`; returns false if they were known already.
-    fn set_ids(&mut self, message: &Message) -> Result<bool, Failure> {
+    /// Stores the node IDs from an `init` message. Returns `false` if they were already set.
+    fn set_ids(&mut self, message: &Message) -> Result<bool, ErrorReply> {
         #[derive(Deserialize)]
         struct Init {
             node_id: String,
             node_ids: Vec<String>,
         }
-        let Init { node_id, node_ids } = message.body()?;
+        let Init { node_id, node_ids } = message.parse_body()?;
         let first = self.ctx.node_id.is_empty();
         if first {
             self.ctx.node_id = node_id;
@@ -152,7 +159,7 @@ impl Instance {
     }
 }
 
-/// The complete lines of a storage. A torn last line, and lines that are not UTF-8, are dropped.
+/// Returns the complete lines in `storage`. Skips a torn last line and lines that are not UTF-8.
 fn records(storage: &[u8]) -> impl Iterator<Item = &str> {
     storage
         .split_inclusive(|b| *b == b'\n')
@@ -164,7 +171,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// Calls n1 when a client says `go`, and notifies the client of the reply.
+    /// A node that calls n1 when a client sends `go`, and notifies the client of the reply.
     #[derive(Default)]
     struct Caller {
         lives: usize,
@@ -176,9 +183,9 @@ mod tests {
             self.lives += 1;
         }
 
-        fn handle(&mut self, ctx: &mut Context, message: &Message) -> crate::Handled {
+        fn on_request(&mut self, ctx: &mut Context, message: &Message) -> crate::HandlerResult {
             if message.kind != "go" {
-                return Err(Failure::not_supported(&message.kind));
+                return Err(ErrorReply::not_supported(&message.kind));
             }
             ctx.store(&"gone");
             ctx.call("n1", "hello", json!({"lives": self.lives}), 100);
@@ -186,21 +193,21 @@ mod tests {
             Ok(())
         }
 
-        fn answered(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
+        fn on_reply(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
             ctx.send("c1", "told", json!({"call": call}));
         }
 
-        fn timer(&mut self, ctx: &mut Context, name: &'static str) {
+        fn on_timer(&mut self, ctx: &mut Context, name: &'static str) {
             ctx.send("c1", name, ());
         }
     }
 
     fn start(storage: &[u8]) -> Instance {
-        let setup = Setup {
+        let config = InstanceConfig {
             storage,
-            ..Setup::default()
+            ..InstanceConfig::default()
         };
-        let mut instance = Instance::new(Box::new(Caller::default()), setup);
+        let mut instance = Instance::new(Box::new(Caller::default()), config);
         let ids = json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1"]});
         assert_eq!(send(&mut instance, 0, "c0", &ids).lines().count(), 1);
         instance
@@ -211,36 +218,36 @@ mod tests {
         instance.on_line(now_ns, line.as_bytes())
     }
 
-    fn sent(outputs: &Outputs) -> String {
+    fn stdout_text(outputs: &Outputs) -> String {
         String::from_utf8(outputs.stdout.clone()).expect("UTF-8")
     }
 
     #[test]
-    fn calls_and_timers_run_by_the_clock_they_are_given() {
+    fn retries_and_timers_follow_external_clock() {
         let mut instance = start(b"");
         assert_eq!(instance.next_deadline_ns(), None);
-        let first = sent(&send(&mut instance, 10, "c1", &json!({"type": "go"})));
+        let first = stdout_text(&send(&mut instance, 10, "c1", &json!({"type": "go"})));
         assert_eq!(instance.next_deadline_ns(), Some(40));
-        assert!(sent(&instance.on_timer(40)).contains("tick"));
+        assert!(stdout_text(&instance.on_timer(40)).contains("tick"));
         assert_eq!(instance.next_deadline_ns(), Some(110));
-        assert_eq!(sent(&instance.on_timer(109)), "");
-        assert_eq!(sent(&instance.on_timer(110)), first);
+        assert_eq!(stdout_text(&instance.on_timer(109)), "");
+        assert_eq!(stdout_text(&instance.on_timer(110)), first);
 
         let id = (1_u64 << 32) + 1;
         let error = json!({"type": "error", "in_reply_to": id, "code": 11});
-        assert_eq!(sent(&send(&mut instance, 120, "n1", &error)), "");
-        let answer = json!({"type": "hello_ok", "in_reply_to": id});
-        assert!(sent(&send(&mut instance, 120, "n1", &answer)).contains("told"));
-        assert_eq!(sent(&send(&mut instance, 120, "n1", &answer)), "");
+        assert_eq!(stdout_text(&send(&mut instance, 120, "n1", &error)), "");
+        let reply = json!({"type": "hello_ok", "in_reply_to": id});
+        assert!(stdout_text(&send(&mut instance, 120, "n1", &reply)).contains("told"));
+        assert_eq!(stdout_text(&send(&mut instance, 120, "n1", &reply)), "");
         assert_eq!(instance.next_deadline_ns(), None);
     }
 
     #[test]
-    fn a_new_life_begins_with_what_was_stored() {
+    fn restart_recovers_from_storage() {
         let mut instance = start(b"\"gone\"\nlife\n\"gone\"\n\"torn");
         let outputs = send(&mut instance, 0, "c1", &json!({"type": "go"}));
         assert_eq!(outputs.stored, b"\"gone\"\nlife\n");
-        let sent = sent(&outputs);
+        let sent = stdout_text(&outputs);
         let id = (2_u64 << 32) + 1;
         assert!(
             sent.contains(r#""lives":2"#) && sent.contains(&format!(r#""msg_id":{id}"#)),
@@ -249,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_are_no_messages_are_logged_and_unknown_requests_refused() {
+    fn logs_invalid_lines_and_rejects_unknown_requests() {
         let mut instance = start(b"");
         let outputs = instance.on_line(0, b"hello\n");
         assert!(outputs.stdout.is_empty());
@@ -265,13 +272,13 @@ mod tests {
             "c1",
             &json!({"type": "stop", "msg_id": 2}),
         );
-        assert!(sent(&refused).contains(r#""code":10"#));
+        assert!(stdout_text(&refused).contains(r#""code":10"#));
         let ignored = send(
             &mut instance,
             0,
             "n1",
             &json!({"type": "stop", "msg_id": 2}),
         );
-        assert_eq!(sent(&ignored), "");
+        assert_eq!(stdout_text(&ignored), "");
     }
 }

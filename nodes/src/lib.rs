@@ -1,18 +1,20 @@
-//! A library for nodes, the reference nodes, and the zoo of deliberately broken ones.
+//! A library for writing nodes, the reference nodes, and a catalog of bugs to inject into them.
 //!
-//! A node is a state machine, the trait [`Node`]. Its inputs are messages and timers; its
-//! [`Context`] collects what it sends, stores and logs. It has no clock, no threads and no I/O, so
-//! that one implementation runs in two ways:
+//! A node is a state machine that implements [`Node`]. Its inputs are messages and timers. Its
+//! [`Context`] collects the messages, storage records and log lines that it produces. A node does
+//! not use the system clock, threads or I/O, so one implementation can run in two ways:
 //!
-//! - [`run_stdio`] is a process: JSON lines on stdin and stdout, storage in the working directory.
-//! - [`Instance`] is a node without a process, for a simulation that controls time, network and
-//!   disks: [`build`] makes one, [`Instance::on_line`] and [`Instance::on_timer`] drive it.
+//! - [`run_stdio`] runs it as a process, with JSON lines on stdin and stdout and with storage in
+//!   the working directory.
+//! - [`Instance`] runs it in process, for a simulation that controls time, the network and storage.
+//!   [`build`] creates an instance, and [`Instance::on_line`] and [`Instance::on_timer`] drive it.
 //!
-//! [`starters`] writes templates for new nodes, in several languages.
+//! [`starters`] writes templates for new nodes in several languages.
 //!
-//! [`NODES`] lists the reference nodes, [`bugs_of`] the bugs that can be built into them.
+//! [`NODES`] lists the reference nodes, and [`bug_names`] lists the bugs that can be injected into
+//! them.
 //!
-//! [`Services`] are the stores and the timestamp oracle that any node can ask.
+//! [`Services`] implements the key-value stores and the timestamp oracle that any node can call.
 //!
 //! [`quorum`] is a quorum-replicated key-value store over HTTP.
 
@@ -36,10 +38,10 @@ mod zoo;
 
 pub use context::Context;
 pub use exercises::exercise_program;
-pub use instance::{Instance, Outputs, Setup};
+pub use instance::{Instance, InstanceConfig, Outputs};
 pub use message::Message;
-pub use node::{Failure, Handled, Node};
-pub use reference::{NODES, NodeDef, UnknownNode, build};
+pub use node::{ErrorReply, HandlerResult, Node};
+pub use reference::{BuildNodeError, NODES, NodeDef, build};
 pub use services::{ServiceReply, Services};
 pub use stdio::{StdioError, run_stdio};
-pub use zoo::bugs_of;
+pub use zoo::bug_names;

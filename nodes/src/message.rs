@@ -1,11 +1,12 @@
-//! A received message: envelope and head are parsed at once, the rest on demand.
+//! Incoming messages. The envelope and the protocol fields are parsed eagerly, and the rest of the
+//! body on demand.
 
 use std::borrow::Cow;
 
-use protocol::{BodyHead, Envelope, EnvelopeError, RawValue};
+use protocol::{BodyHeader, Envelope, EnvelopeError, RawValue};
 use serde::Deserialize;
 
-use crate::Failure;
+use crate::ErrorReply;
 
 /// A received message.
 #[derive(Debug)]
@@ -14,23 +15,24 @@ pub struct Message<'a> {
     pub src: Cow<'a, str>,
     /// The receiver: this node.
     pub dest: Cow<'a, str>,
-    /// The body's `type`; empty when it has none.
+    /// The body's `type`, or an empty string if it has none.
     pub kind: Cow<'a, str>,
-    /// The sender's id for it, verbatim; a reply repeats it.
+    /// The message's `msg_id` as raw JSON, so that a reply can echo it verbatim.
     pub msg_id: Option<&'a RawValue>,
-    /// The id of the message that this replies to, if it is a whole number.
+    /// The ID of the message that this one replies to, if it is a non-negative integer.
     pub in_reply_to: Option<u64>,
     body: &'a RawValue,
 }
 
 impl<'a> Message<'a> {
-    /// Parses one line.
+    /// Parses one line of JSON.
     ///
     /// # Errors
-    /// When the line is not an envelope.
+    ///
+    /// Fails if the line is not a valid message envelope.
     pub fn parse(line: &'a [u8]) -> Result<Self, EnvelopeError> {
         let Envelope { src, dest, body } = Envelope::parse(line)?;
-        let head = BodyHead::of(body);
+        let head = BodyHeader::parse(body);
         Ok(Self {
             src,
             dest,
@@ -41,12 +43,13 @@ impl<'a> Message<'a> {
         })
     }
 
-    /// Reads the body's fields into a type; fields that the type does not have are skipped.
+    /// Deserializes the body into `T`. Unknown fields are ignored.
     ///
     /// # Errors
-    /// [`Failure::malformed`] when a field is missing or has the wrong type.
-    pub fn body<T: Deserialize<'a>>(&self) -> Result<T, Failure> {
-        serde_json::from_str(self.body.get()).map_err(|e| Failure::malformed(&e.to_string()))
+    ///
+    /// Returns [`ErrorReply::malformed`] if a field is missing or has the wrong type.
+    pub fn parse_body<T: Deserialize<'a>>(&self) -> Result<T, ErrorReply> {
+        serde_json::from_str(self.body.get()).map_err(|e| ErrorReply::malformed(&e.to_string()))
     }
 }
 
@@ -55,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_body_is_read_into_a_type() {
+    fn deserializes_body() {
         #[derive(Deserialize)]
         struct Add {
             delta: u64,
@@ -63,10 +66,12 @@ mod tests {
         let line = br#"{"src":"c1","dest":"n0","body":{"type":"add","msg_id":1,"delta":5}}"#;
         let message = Message::parse(line).expect("well-formed");
         assert_eq!(message.kind, "add");
-        assert_eq!(message.body::<Add>().expect("fields").delta, 5);
+        assert_eq!(message.parse_body::<Add>().expect("fields").delta, 5);
 
         let line = br#"{"src":"c1","dest":"n0","body":{"type":"add","msg_id":1}}"#;
-        let failure = Message::parse(line).expect("well-formed").body::<Add>();
+        let failure = Message::parse(line)
+            .expect("well-formed")
+            .parse_body::<Add>();
         let failure = failure.err().expect("no delta");
         assert_eq!(failure.code, 12);
         assert!(failure.text.contains("delta"), "{}", failure.text);

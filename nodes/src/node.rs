@@ -6,91 +6,93 @@ use crate::{Context, Message};
 
 /// A node as a state machine.
 ///
-/// All effects go through the [`Context`]. What a step appends to storage is durable before
-/// anything that it sends is visible to others.
+/// All effects go through the [`Context`]. Records that a step appends to storage are durable
+/// before any message from that step is visible to others.
 pub trait Node {
-    /// Restores one record that an earlier incarnation appended to storage. Called for each of
-    /// them, in order, before anything else.
+    /// Restores one record that an earlier incarnation appended to storage. Called once per record,
+    /// in order, before any other method.
     fn recover(&mut self, _record: &str) {}
 
     /// Called once, after `init`, when the node ids are known.
-    fn start(&mut self, _ctx: &mut Context) {}
+    fn on_start(&mut self, _ctx: &mut Context) {}
 
-    /// Handles a request of a client. A [`Failure`] becomes the error reply.
+    /// Handles a client request.
     ///
     /// # Errors
-    /// The error for the client.
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled;
+    ///
+    /// An [`ErrorReply`] is sent to the client as an `error` message.
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult;
 
-    /// Handles a message of another node, unless it is the reply to a call. Invalid messages should
-    /// be ignored; a [`Failure`] is logged.
+    /// Handles a message from another node that is not a reply to a call. Implementations should
+    /// ignore invalid messages.
     ///
     /// # Errors
-    /// The error to log.
-    fn peer(&mut self, _ctx: &mut Context, _message: &Message) -> Handled {
+    ///
+    /// An [`ErrorReply`] is logged and not sent to the peer.
+    fn on_peer_message(&mut self, _ctx: &mut Context, _message: &Message) -> HandlerResult {
         Ok(())
     }
 
-    /// A peer replied to the call with this id (see [`Context::call`]).
-    fn answered(&mut self, _ctx: &mut Context, _call: u64, _reply: &Message) {}
+    /// Handles the reply from a peer or a service to the call with this ID. See [`Context::call`].
+    fn on_reply(&mut self, _ctx: &mut Context, _call: u64, _reply: &Message) {}
 
-    /// The timer of this name expired (see [`Context::set_timer`]).
-    fn timer(&mut self, _ctx: &mut Context, _name: &'static str) {}
+    /// Handles the expiration of the timer with this name. See [`Context::set_timer`].
+    fn on_timer(&mut self, _ctx: &mut Context, _name: &'static str) {}
 }
 
-/// The result of a handler.
-pub type Handled = Result<(), Failure>;
+/// The result of a message handler.
+pub type HandlerResult = Result<(), ErrorReply>;
 
-/// An error reply.
+/// The code and description of an `error` reply.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failure {
+pub struct ErrorReply {
     /// One of the codes in [`protocol::ERRORS`].
     pub code: i64,
     /// A human-readable description.
     pub text: String,
 }
 
-impl Failure {
-    /// Code 10: the node does not implement this request.
+impl ErrorReply {
+    /// Creates error 10: the node does not support requests of type `kind`.
     #[must_use]
     pub fn not_supported(kind: &str) -> Self {
         Self::new(10, format!("Requests of type {kind:?} are not supported"))
     }
 
-    /// Code 11: the operation cannot be done at present, and had no effect.
+    /// Creates error 11: the operation is temporarily unavailable and had no effect.
     #[must_use]
-    pub fn unavailable(why: &str) -> Self {
-        Self::new(11, why.to_owned())
+    pub fn unavailable(reason: &str) -> Self {
+        Self::new(11, reason.to_owned())
     }
 
-    /// Code 12: the request is malformed.
+    /// Creates error 12: the request is malformed.
     #[must_use]
-    pub fn malformed(why: &str) -> Self {
-        Self::new(12, format!("Malformed request: {why}"))
+    pub fn malformed(reason: &str) -> Self {
+        Self::new(12, format!("Malformed request: {reason}"))
     }
 
-    /// Code 13: the operation failed, and may have had an effect.
+    /// Creates error 13: the operation failed and may or may not have taken effect.
     #[must_use]
-    pub fn crash(why: &str) -> Self {
-        Self::new(13, why.to_owned())
+    pub fn crash(reason: &str) -> Self {
+        Self::new(13, reason.to_owned())
     }
 
-    /// Code 14: the operation was aborted and certainly had no effect.
+    /// Creates error 14: the operation was aborted and definitely had no effect.
     #[must_use]
-    pub fn abort(why: &str) -> Self {
-        Self::new(14, why.to_owned())
+    pub fn abort(reason: &str) -> Self {
+        Self::new(14, reason.to_owned())
     }
 
-    /// Code 20: the key does not exist.
+    /// Creates error 20: the key does not exist.
     #[must_use]
-    pub fn no_such_key() -> Self {
+    pub fn key_does_not_exist() -> Self {
         Self::new(20, "Key not found".to_owned())
     }
 
-    /// Code 22: a compare-and-set found another value.
+    /// Creates error 22: a compare-and-set expected `from` but found `actual`.
     #[must_use]
-    pub fn precondition_failed(held: &Value, from: &Value) -> Self {
-        Self::new(22, format!("current value {held} is not {from}"))
+    pub fn precondition_failed(actual: &Value, from: &Value) -> Self {
+        Self::new(22, format!("current value {actual} is not {from}"))
     }
 
     fn new(code: i64, text: String) -> Self {
@@ -103,11 +105,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn codes_are_those_of_the_registry() {
-        let name = |f: Failure| protocol::error_by_code(f.code).map(|e| e.name);
-        assert_eq!(name(Failure::not_supported("x")), Some("not-supported"));
-        assert_eq!(name(Failure::malformed("x")), Some("malformed-request"));
-        assert_eq!(name(Failure::abort("x")), Some("abort"));
-        assert_eq!(name(Failure::no_such_key()), Some("key-does-not-exist"));
+    fn codes_match_protocol_registry() {
+        let name = |f: ErrorReply| protocol::error_by_code(f.code).map(|e| e.name);
+        assert_eq!(name(ErrorReply::not_supported("x")), Some("not-supported"));
+        assert_eq!(name(ErrorReply::malformed("x")), Some("malformed-request"));
+        assert_eq!(name(ErrorReply::abort("x")), Some("abort"));
+        assert_eq!(
+            name(ErrorReply::key_does_not_exist()),
+            Some("key-does-not-exist")
+        );
     }
 }

@@ -1,27 +1,27 @@
 //! Starters: templates for new nodes, in several languages.
 //!
-//! A starter answers `init` and rejects everything else with error 10. Comments list the requests
-//! of the workload at the place for their handlers. The files are templates in `nodes/starters/`; a
-//! line with `{{rpcs}}` is replaced by that list.
+//! A starter responds to `init` and rejects every other request with error 10. A comment marks
+//! where to add handlers and lists the workload's requests. The templates are in `nodes/starters/`,
+//! where a line with `{{rpcs}}` is replaced by that list.
 //!
-//! [`LABRPC`] is no empty node but an adapter: it makes a node of a Raft that was written for the
-//! Go package `labrpc`.
+//! [`LABRPC`] is an adapter rather than an empty node. It wraps a Raft implementation written for
+//! the Go package `labrpc`.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A language in which a starter can be written.
+/// The starter template for one programming language.
 #[derive(Debug)]
 pub struct Language {
-    /// Its name on the command line.
+    /// The language's name on the command line.
     pub name: &'static str,
-    /// Its aliases.
+    /// Alternative names accepted on the command line.
     pub aliases: &'static [&'static str],
     /// The path for `--bin`.
     pub bin: &'static str,
     /// The build command, for compiled languages.
     pub build: Option<&'static str>,
-    /// The file to be edited, first, and all others.
+    /// The template files. The first is the one that the user should edit.
     files: &'static [Template],
     readme: &'static str,
 }
@@ -33,13 +33,13 @@ struct Template {
     executable: bool,
 }
 
-/// What a node has to do, in lines of text.
+/// The plain-text description of a workload, for insertion into a starter.
 #[derive(Debug, Clone, Copy)]
-pub struct Task<'a> {
-    /// The requests and their answers, for a comment in the program.
+pub struct WorkloadDocs<'a> {
+    /// The requests and their responses, for a comment in the source file.
     pub messages: &'a str,
-    /// All of it, for the README.
-    pub whole: &'a str,
+    /// The full description, for the README.
+    pub description: &'a str,
 }
 
 macro_rules! template {
@@ -52,7 +52,7 @@ macro_rules! template {
     };
 }
 
-/// All languages.
+/// The starters for all supported languages.
 pub const LANGUAGES: &[Language] = &[
     Language {
         name: "python",
@@ -94,7 +94,8 @@ pub const LANGUAGES: &[Language] = &[
     },
 ];
 
-/// The adapter for Rafts of the course MIT 6.5840, formerly 6.824. See `docs/how-to/labrpc.md`.
+/// The adapter for Raft implementations from MIT 6.5840 (formerly 6.824). See
+/// `docs/how-to/labrpc.md`.
 pub const LABRPC: Language = Language {
     name: "labrpc",
     aliases: &["6.5840", "6.824"],
@@ -119,26 +120,28 @@ pub const LABRPC: Language = Language {
 
 const README: &str = include_str!("../starters/README.md");
 
-/// Everything that can be written: the languages and the adapter.
+/// Returns all starters: one per language, followed by the `labrpc` adapter.
 pub fn all() -> impl Iterator<Item = &'static Language> + Clone {
     LANGUAGES.iter().chain([&LABRPC])
 }
 
-/// The language with this name or alias.
+/// Looks up a starter by name or alias.
 #[must_use]
-pub fn language(name: &str) -> Option<&'static Language> {
+pub fn find_language(name: &str) -> Option<&'static Language> {
     all().find(|language| language.name == name || language.aliases.contains(&name))
 }
 
-/// Writes a starter into a directory, which is created if necessary, and returns the files.
+/// Writes a starter into `dir`, creating the directory if necessary. Returns the paths of the new
+/// files.
 ///
 /// # Errors
-/// `AlreadyExists`, before anything is written, when one of the files exists; otherwise the error
-/// of the file system.
+///
+/// Fails with `AlreadyExists`, before writing anything, if one of the files exists. Other I/O
+/// errors are passed through.
 pub fn write(
     language: &Language,
     workload: &str,
-    task: Task<'_>,
+    docs: WorkloadDocs<'_>,
     dir: &Path,
 ) -> io::Result<Vec<PathBuf>> {
     let readme = Template {
@@ -156,7 +159,7 @@ pub fn write(
         if let Some(parent) = path.parent() {
             std::fs::create_dir_all(parent)?;
         }
-        std::fs::write(path, fill(file.text, language, workload, task))?;
+        std::fs::write(path, render_template(file.text, language, workload, docs))?;
         if file.executable {
             make_executable(path)?;
         }
@@ -164,32 +167,37 @@ pub fn write(
     Ok(paths)
 }
 
-/// A template with its placeholders filled in.
-fn fill(text: &str, language: &Language, workload: &str, task: Task<'_>) -> String {
+/// Substitutes the placeholders in a template.
+fn render_template(
+    text: &str,
+    language: &Language,
+    workload: &str,
+    docs: WorkloadDocs<'_>,
+) -> String {
     let source = language.files[0].path;
     let build = language.build.map_or(String::new(), |command| {
         format!("Rebuild it after every change:\n\n    {command}\n\n")
     });
-    let mut filled = String::new();
+    let mut rendered = String::new();
     for line in text.lines() {
         match line.split_once("{{rpcs}}") {
             Some((prefix, _)) => {
-                for line in task.messages.lines().filter(|line| !line.is_empty()) {
-                    filled.push_str(&format!("{prefix}{line}\n"));
+                for line in docs.messages.lines().filter(|line| !line.is_empty()) {
+                    rendered.push_str(&format!("{prefix}{line}\n"));
                 }
             }
             None => {
-                filled.push_str(line);
-                filled.push('\n');
+                rendered.push_str(line);
+                rendered.push('\n');
             }
         }
     }
-    filled
+    rendered
         .replace("{{workload}}", workload)
         .replace("{{source}}", source)
         .replace("{{build}}", &build)
         .replace("{{bin}}", language.bin)
-        .replace("{{task}}", task.whole.trim_end())
+        .replace("{{task}}", docs.description.trim_end())
 }
 
 #[cfg(unix)]

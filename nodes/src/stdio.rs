@@ -1,6 +1,9 @@
-//! A node as a process, on stdin and stdout, by the real clock.
+//! Runs a node as a process that communicates over stdin and stdout and uses the system clock.
 
-#![expect(clippy::disallowed_methods, reason = "a process has a clock")]
+#![expect(
+    clippy::disallowed_methods,
+    reason = "a node process uses the system clock"
+)]
 
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
@@ -9,38 +12,41 @@ use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::storage;
-use crate::{Instance, Outputs, Setup, UnknownNode, build};
+use crate::{BuildNodeError, Instance, InstanceConfig, Outputs, build};
 
-/// The storage of the node, in the working directory.
-const STORAGE: &str = "node-storage.jsonl";
-/// Limit of the output buffer.
-const OUTPUT_BYTES: usize = 64 * 1024;
+/// The name of the node's storage file, relative to its working directory.
+const STORAGE_FILE: &str = "node-storage.jsonl";
+/// The amount of buffered stdout above which the outputs are flushed early.
+const MAX_BUFFERED_BYTES: usize = 64 * 1024;
 
-/// Why a node process ended before its stdin did.
+/// An error that stops a node process before the end of its input.
 #[derive(Debug, thiserror::Error)]
 pub enum StdioError {
     /// There is no such node or bug.
     #[error(transparent)]
-    Unknown(#[from] UnknownNode),
-    /// Storage, stdin or stdout failed.
+    Build(#[from] BuildNodeError),
+    /// An I/O error on the storage file or a standard stream.
     #[error("the node stopped after an I/O error: {0}")]
     Io(#[from] io::Error),
 }
 
-/// Runs a node on stdin, stdout and stderr until stdin ends, with its storage in the working
-/// directory. It has one thread: `await_input` waits until stdin can be read, at most for the time
-/// given, and returns whether it can.
+/// Runs the reference node `name` on the standard streams until stdin is closed. Its storage file
+/// is in the working directory.
+///
+/// The event loop is single-threaded. `poll_input` must wait until stdin is readable or the given
+/// timeout expires, and return whether stdin is readable.
 ///
 /// # Errors
-/// When there is no such node, or its storage or pipes fail.
+///
+/// Fails if there is no such node or bug, or on an I/O error. A broken pipe is not an error.
 pub fn run_stdio(
     name: &str,
     bug: Option<&str>,
-    await_input: impl Fn(Duration) -> io::Result<bool>,
+    poll_input: impl Fn(Duration) -> io::Result<bool>,
 ) -> Result<(), StdioError> {
-    let (storage, file) = storage::open(Path::new(STORAGE))?;
-    let setup = Setup {
-        seed: entropy(),
+    let (storage, file) = storage::open(Path::new(STORAGE_FILE))?;
+    let setup = InstanceConfig {
+        seed: random_seed(),
         wall_offset_ns: 0,
         storage: &storage,
     };
@@ -50,8 +56,8 @@ pub fn run_stdio(
         buffered: Outputs::default(),
         file,
     };
-    match process.run(&mut io::stdin().lock(), await_input) {
-        // The reader of stdout is gone: the run is over.
+    match process.run(&mut io::stdin().lock(), poll_input) {
+        // The reader closed stdout, so the run is over.
         Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => Ok(result?),
     }
@@ -69,18 +75,18 @@ impl Process {
     fn run(
         &mut self,
         input: &mut impl BufRead,
-        await_input: impl Fn(Duration) -> io::Result<bool>,
+        poll_input: impl Fn(Duration) -> io::Result<bool>,
     ) -> io::Result<()> {
-        let (mut rest, mut is_open) = (Vec::new(), true);
+        let (mut partial, mut is_open) = (Vec::new(), true);
         while is_open {
             let mut lines = Vec::new();
-            if self.wait().map_or(Ok(true), &await_input)? {
-                (lines, is_open) = read_lines(input, &mut rest)?;
+            if self.next_timeout().map_or(Ok(true), &poll_input)? {
+                (lines, is_open) = read_lines(input, &mut partial)?;
             }
             let now_ns = self.now_ns();
             for line in lines.split(|b| *b == b'\n').filter(|l| !l.is_empty()) {
                 let outputs = self.instance.on_line(now_ns, line);
-                self.collect(outputs)?;
+                self.buffer_outputs(outputs)?;
             }
             if self
                 .instance
@@ -88,25 +94,26 @@ impl Process {
                 .is_some_and(|d| d <= now_ns)
             {
                 let outputs = self.instance.on_timer(now_ns);
-                self.collect(outputs)?;
+                self.buffer_outputs(outputs)?;
             }
-            self.write()?;
+            self.flush()?;
         }
         Ok(())
     }
 
-    fn collect(&mut self, outputs: Outputs) -> io::Result<()> {
+    fn buffer_outputs(&mut self, outputs: Outputs) -> io::Result<()> {
         self.buffered.stored.extend(outputs.stored);
         self.buffered.stdout.extend(outputs.stdout);
         self.buffered.stderr.extend(outputs.stderr);
-        if self.buffered.stdout.len() > OUTPUT_BYTES {
-            self.write()?;
+        if self.buffered.stdout.len() > MAX_BUFFERED_BYTES {
+            self.flush()?;
         }
         Ok(())
     }
 
-    /// Writes the buffered outputs: storage first, so that acknowledged operations survive a kill.
-    fn write(&mut self) -> io::Result<()> {
+    /// Writes the buffered outputs. Storage goes first, so that acknowledged operations survive a
+    /// kill.
+    fn flush(&mut self) -> io::Result<()> {
         let Outputs {
             stored,
             stdout,
@@ -115,7 +122,9 @@ impl Process {
         if !stored.is_empty() {
             let file = match &mut self.file {
                 Some(file) => file,
-                None => self.file.insert(storage::create(Path::new(STORAGE))?),
+                None => self
+                    .file
+                    .insert(storage::open_or_create(Path::new(STORAGE_FILE))?),
             };
             file.write_all(stored)?;
         }
@@ -133,13 +142,13 @@ impl Process {
         Ok(())
     }
 
-    fn wait(&self) -> Option<Duration> {
+    fn next_timeout(&self) -> Option<Duration> {
         let deadline_ns = self.instance.next_deadline_ns()?;
         let now_ns = self.started.elapsed().as_nanos() as u64;
         Some(Duration::from_nanos(deadline_ns.saturating_sub(now_ns)))
     }
 
-    /// The time since the start. Also sets the node's wall clock.
+    /// Returns the time since the process started, and resynchronizes the node's wall clock.
     fn now_ns(&mut self) -> u64 {
         let now_ns = self.started.elapsed().as_nanos() as u64;
         self.instance
@@ -153,26 +162,28 @@ fn wall_ns() -> u64 {
     wall.map_or(0, |d| d.as_nanos() as u64)
 }
 
-/// A seed from the kernel's random numbers, which in virtual time follow from the seed of the run.
-fn entropy() -> u64 {
+/// Returns a seed derived from the kernel's random number generator. In virtual time, that
+/// generator is determined by the seed of the run.
+fn random_seed() -> u64 {
     RandomState::new().hash_one(())
 }
 
-/// Reads once, and empties the input's buffer. Returns the lines that are complete, and whether
-/// more may come; `rest` keeps the beginning of the next. The last line may lack its newline.
-fn read_lines(input: &mut impl BufRead, rest: &mut Vec<u8>) -> io::Result<(Vec<u8>, bool)> {
+/// Performs one read and drains the input's buffer. Returns the complete lines and whether the
+/// input is still open. `partial` carries an incomplete line over to the next call, and is returned
+/// as the last line at the end of input.
+fn read_lines(input: &mut impl BufRead, partial: &mut Vec<u8>) -> io::Result<(Vec<u8>, bool)> {
     let chunk = match input.fill_buf() {
         Err(e) if e.kind() == io::ErrorKind::Interrupted => return Ok((Vec::new(), true)),
-        Ok([]) => return Ok((std::mem::take(rest), false)),
+        Ok([]) => return Ok((std::mem::take(partial), false)),
         chunk => chunk?,
     };
     let (count, mut lines) = (chunk.len(), Vec::new());
     match chunk.iter().rposition(|b| *b == b'\n') {
         Some(at) => {
-            lines = std::mem::replace(rest, chunk[at + 1..].to_vec());
+            lines = std::mem::replace(partial, chunk[at + 1..].to_vec());
             lines.extend_from_slice(&chunk[..=at]);
         }
-        None => rest.extend_from_slice(chunk),
+        None => partial.extend_from_slice(chunk),
     }
     input.consume(count);
     Ok((lines, true))
@@ -183,11 +194,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn chunks_end_with_whole_lines() {
+    fn read_lines_returns_only_complete_lines() {
         let mut input = io::BufReader::with_capacity(3, &b"a\nbbbbb\nc\n\nd"[..]);
         let mut rest = Vec::new();
         let chunks = [(); 5].map(|()| {
-            let (lines, is_open) = read_lines(&mut input, &mut rest).expect("from memory");
+            let (lines, is_open) =
+                read_lines(&mut input, &mut rest).expect("reading from memory cannot fail");
             (String::from_utf8(lines).expect("UTF-8"), is_open)
         });
         let texts = chunks.each_ref().map(|(text, _)| text.as_str());

@@ -1,10 +1,11 @@
-//! The sample dialogues of the tasks, line by line, as a process would see them.
+//! Checks the reference nodes' exact output against the sample transcripts of their workloads.
 
-use nodes::{Setup, build};
+use nodes::{InstanceConfig, build};
 
-/// Feeds lines to a lone node and compares with what it wrote.
-fn dialogue(name: &str, requests: &[&str], replies: &[&str]) {
-    let mut node = build(name, None, Setup::default()).expect("a reference node");
+/// Sends `init` and `requests` to a single node, and asserts that it responds with `init_ok` and
+/// `replies`.
+fn assert_transcript(name: &str, requests: &[&str], replies: &[&str]) {
+    let mut node = build(name, None, InstanceConfig::default()).expect("a reference node");
     let mut lines = vec![r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#];
     lines.extend(requests);
     let mut written = Vec::new();
@@ -21,8 +22,8 @@ fn dialogue(name: &str, requests: &[&str], replies: &[&str]) {
 }
 
 #[test]
-fn last_writer_wins() {
-    dialogue(
+fn lww_kv_matches_transcript() {
+    assert_transcript(
         "lww-kv",
         &[
             r#"{"type":"write","msg_id":2,"key":"x","value":"hi"}"#,
@@ -48,8 +49,8 @@ fn last_writer_wins() {
 }
 
 #[test]
-fn vector_clocks() {
-    dialogue(
+fn vector_kv_matches_transcript() {
+    assert_transcript(
         "vector-kv",
         &[
             r#"{"type":"kv_get","msg_id":2,"key":"user:1"}"#,
@@ -73,8 +74,8 @@ fn vector_clocks() {
 }
 
 #[test]
-fn a_counter() {
-    dialogue(
+fn g_counter_matches_transcript() {
+    assert_transcript(
         "g-counter",
         &[
             r#"{"type":"add","msg_id":2,"delta":3}"#,
@@ -92,8 +93,8 @@ fn a_counter() {
 }
 
 #[test]
-fn digests() {
-    dialogue(
+fn anti_entropy_matches_transcript() {
+    assert_transcript(
         "anti-entropy",
         &[
             r#"{"type":"digest","msg_id":2}"#,
@@ -115,8 +116,8 @@ fn digests() {
 }
 
 #[test]
-fn echo_broadcast_and_ids() {
-    dialogue(
+fn echo_unique_ids_and_broadcast_match_transcripts() {
+    assert_transcript(
         "echo",
         &[
             r#"{"type":"echo","msg_id":2,"echo":{"b":1.50, "a":[]}}"#,
@@ -127,12 +128,12 @@ fn echo_broadcast_and_ids() {
             r#"{"type":"error","msg_id":2,"in_reply_to":3,"code":10,"text":"Requests of type \"sing\" are not supported"}"#,
         ],
     );
-    dialogue(
+    assert_transcript(
         "unique-ids",
         &[r#"{"type":"generate","msg_id":2}"#],
         &[r#"{"type":"generate_ok","msg_id":1,"in_reply_to":2,"id":"n1-1-1"}"#],
     );
-    dialogue(
+    assert_transcript(
         "broadcast",
         &[
             r#"{"type":"topology","msg_id":2,"topology":{"n1":[]}}"#,

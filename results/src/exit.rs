@@ -2,7 +2,7 @@
 
 use checker::Verdict;
 
-/// The exit code of the program.
+/// The exit code of the `splitbrain` command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Exit {
@@ -10,23 +10,23 @@ pub enum Exit {
     Valid = 0,
     /// At least one check found a violation. Takes precedence over all variants below.
     Invalid = 1,
-    /// The command line is wrong.
+    /// The command line is invalid.
     Usage = 2,
-    /// No violation was found, but some check could not decide.
+    /// No violation was found, but a check was inconclusive.
     Unknown = 3,
     /// Nothing was selected to run.
     NothingToRun = 4,
-    /// An input file holds bad data.
+    /// An input file contains invalid data.
     BadData = 65,
     /// An input file does not exist or cannot be read.
     NoInput = 66,
-    /// A fault of the program itself.
+    /// An internal error in Splitbrain.
     Internal = 70,
     /// An output file or directory cannot be created.
     CannotCreate = 73,
     /// Reading or writing failed.
     Io = 74,
-    /// A suite, scenario or campaign is wrong.
+    /// A suite, scenario or campaign file is invalid.
     Config = 78,
     /// Stopped by SIGINT, after cleaning up and writing partial results.
     Interrupted = 130,
@@ -35,7 +35,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// All of them, in the order of their codes.
+    /// All exit codes, in ascending order.
     pub const ALL: &'static [Self] = &[
         Self::Valid,
         Self::Invalid,
@@ -52,15 +52,15 @@ impl Exit {
         Self::Terminated,
     ];
 
-    /// The numeric exit code.
+    /// Returns the numeric exit code.
     #[must_use]
     pub fn code(self) -> u8 {
         self as u8
     }
 
-    /// Its meaning, for the manual.
+    /// Returns a one-line description for the manual.
     #[must_use]
-    pub fn meaning(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::Valid => "PASS: every check passed",
             Self::Invalid => "FAIL: at least one check found a violation",
@@ -78,7 +78,7 @@ impl Exit {
         }
     }
 
-    /// The code for a verdict.
+    /// Returns the exit code for a verdict.
     #[must_use]
     pub fn from_verdict(verdict: Verdict) -> Self {
         match verdict {
@@ -106,13 +106,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_codes_are_those_of_the_contract() {
+    fn exit_codes_are_stable() {
         let codes: Vec<u8> = Exit::ALL.iter().map(|exit| exit.code()).collect();
         assert_eq!(codes, [0, 1, 2, 3, 4, 65, 66, 70, 73, 74, 78, 130, 143]);
     }
 
     #[test]
-    fn a_verdict_has_a_code() {
+    fn verdicts_map_to_exit_codes() {
         assert_eq!(Exit::from_verdict(Verdict::Valid).code(), 0);
         assert_eq!(Exit::from_verdict(Verdict::Invalid).code(), 1);
         assert_eq!(Exit::from_verdict(Verdict::Unknown).code(), 3);

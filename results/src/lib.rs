@@ -1,13 +1,14 @@
-//! The results of a run: documents, run directory and reports.
+//! Test results: JSON documents, run directories and reports.
 //!
-//! - [`document`]: the verdict of a run and the grade of a suite, as published documents.
-//! - [`run_dir`]: the directory of a run: plan, history, journal, verdict.
-//! - [`campaign`]: the records of many runs, their union, and their table.
-//! - [`outcome`]: any of these results; [`store`]: all of them, with an index.
-//! - [`trace`]: the messages and operations of a run, for pages and other viewers.
-//! - [`render`]: tables and pages for people, and the formats of other systems.
-//! - [`exit`]: the exit codes, as data.
-//! - [`quote`]: shortening and escaping of untrusted text.
+//! - [`document`]: the published JSON formats, such as a run's verdict and a suite's grade.
+//! - [`run_dir`]: a run's directory, with its plan, history, journal and verdict.
+//! - [`campaign`]: the records of many runs, and how they are merged and summarized.
+//! - [`outcome`]: a result of any of these kinds.
+//! - [`store`]: the indexed directory of all results.
+//! - [`trace`]: a run's messages and operations, for HTML reports and other viewers.
+//! - [`render`]: terminal tables, HTML reports and export formats.
+//! - [`exit`]: process exit codes.
+//! - [`quote`]: truncation and escaping of untrusted text.
 //!
 //! This crate does not depend on how runs are executed.
 

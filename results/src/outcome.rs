@@ -1,81 +1,86 @@
-//! What a command has left in its directory, whichever command it was.
+//! Loads the result that a command stored in its output directory, whichever command it was.
 
 use std::path::{Path, PathBuf};
 
-use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST, Records};
+use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{ClassDocument, GradeDocument, VerdictDocument};
-use crate::run_dir::{RunDirError, VERDICT, read_json};
+use crate::run_dir::{RunDirError, VERDICT_FILE, read_json};
 
-/// The document of a grading.
-pub const GRADE: &str = "grade.json";
-/// The document of a class.
-pub const CLASS: &str = "class.json";
-/// In the directory of a class: that of each grading, by the name of the submission.
-pub const SUBMISSIONS: &str = "submissions";
+/// The name of the file that holds a suite's grade.
+pub const GRADE_FILE: &str = "grade.json";
+/// The name of the file that holds the grades of a class.
+pub const CLASS_FILE: &str = "class.json";
+/// The name of the subdirectory of a class result that contains one directory per submission.
+pub const SUBMISSIONS_DIR: &str = "submissions";
 
-/// A result, and where its files are.
+/// A command's result document and the directory in which it is stored.
 #[derive(Debug, Clone)]
-pub struct Outcome {
-    /// Its directory.
+pub struct CommandOutcome {
+    /// The directory that contains the result's files.
     pub dir: PathBuf,
-    /// Its document.
-    pub document: Document,
+    /// The parsed result.
+    pub document: ResultDocument,
 }
 
-/// The kinds of result.
+/// A result document of any kind.
 #[derive(Debug, Clone)]
-pub enum Document {
-    /// Of `test` and `cluster`.
+pub enum ResultDocument {
+    /// The result of `test` or `cluster`.
     Run(Box<VerdictDocument>),
-    /// Of `grade`.
+    /// The result of `grade`.
     Grade(GradeDocument),
-    /// Of `grade --all`.
+    /// The result of `grade --all`.
     Class(ClassDocument),
-    /// Of `campaign` and `merge`.
+    /// The result of `campaign` or `merge`, with the records that it was computed from.
     Campaign(Box<CampaignDocument>, Records),
 }
 
-impl Outcome {
-    /// The outcome of a run.
+impl CommandOutcome {
+    /// Creates the outcome of a single run from its verdict.
     #[must_use]
-    pub fn of_run(run: &VerdictDocument) -> Self {
+    pub fn from_run(run: &VerdictDocument) -> Self {
         Self {
             dir: run.run_dir.clone().into(),
-            document: Document::Run(Box::new(run.clone())),
+            document: ResultDocument::Run(Box::new(run.clone())),
         }
     }
 
-    /// What `--format json` prints.
+    /// Serializes the document as `--format json` prints it.
     ///
     /// # Errors
-    /// Those of serde.
+    ///
+    /// Fails if serialization fails.
     pub fn to_json(&self) -> serde_json::Result<String> {
         Ok(match &self.document {
-            Document::Run(run) => serde_json::to_string_pretty(run),
-            Document::Grade(grade) => serde_json::to_string_pretty(grade),
-            Document::Class(class) => serde_json::to_string_pretty(class),
-            Document::Campaign(campaign, _) => serde_json::to_string_pretty(campaign),
+            ResultDocument::Run(run) => serde_json::to_string_pretty(run),
+            ResultDocument::Grade(grade) => serde_json::to_string_pretty(grade),
+            ResultDocument::Class(class) => serde_json::to_string_pretty(class),
+            ResultDocument::Campaign(campaign, _) => serde_json::to_string_pretty(campaign),
         }? + "\n")
     }
 
-    /// Reads a directory, or the one that a file is in.
+    /// Loads the result in the directory `path`. If `path` is a file, uses its parent directory.
     ///
     /// # Errors
-    /// When it has no document, or that cannot be read.
+    ///
+    /// Fails if the directory contains no result document, or if the document cannot be read.
     pub fn open(path: &Path) -> Result<Self, RunDirError> {
         let dir = path
             .parent()
             .filter(|_| path.is_file())
             .unwrap_or(path)
             .to_owned();
-        let mut names = [VERDICT, GRADE, CLASS, MANIFEST].into_iter();
+        let mut names = [VERDICT_FILE, GRADE_FILE, CLASS_FILE, MANIFEST_FILE].into_iter();
         let document = match names.find(|name| dir.join(name).is_file()) {
-            Some(VERDICT) => Document::Run(read_json(&dir.join(VERDICT))?),
-            Some(GRADE) => Document::Grade(read_json(&dir.join(GRADE))?),
-            Some(CLASS) => Document::Class(read_json(&dir.join(CLASS))?),
+            Some(VERDICT_FILE) => ResultDocument::Run(read_json(&dir.join(VERDICT_FILE))?),
+            Some(GRADE_FILE) => ResultDocument::Grade(read_json(&dir.join(GRADE_FILE))?),
+            Some(CLASS_FILE) => ResultDocument::Class(read_json(&dir.join(CLASS_FILE))?),
             Some(_) => {
                 let records = CampaignDir(&dir).read()?;
-                Document::Campaign(Box::new(CampaignDocument::of(&records)), records)
+                ResultDocument::Campaign(
+                    Box::new(CampaignDocument::from_records(&records)),
+                    records,
+                )
             }
             None => return Err(RunDirError::NoResult { path: dir }),
         };

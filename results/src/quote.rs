@@ -1,17 +1,17 @@
-//! Quoting of untrusted text: shortened in the middle, with control characters escaped.
+//! Truncation and escaping of untrusted text for display.
 
 use std::borrow::Cow;
 
-/// Shortens a text to at most `max` characters: an ellipsis replaces its middle. Control characters
-/// are escaped.
+/// Escapes control characters and truncates `text` to at most `max` characters by replacing its
+/// middle with an ellipsis.
 #[must_use]
-pub fn shorten(text: &str, max: usize) -> String {
-    let text = visible(text);
+pub fn truncate_middle(text: &str, max: usize) -> String {
+    let text = escape_control(text);
     let count = text.chars().count();
     if count <= max {
         return text.into_owned();
     }
-    // Two thirds come from the beginning, which identifies the text better than its end.
+    // Keep two thirds from the start, which identifies the text better than its end.
     let kept = max.saturating_sub(1);
     let tail = kept / 3;
     let head = kept - tail;
@@ -22,10 +22,11 @@ pub fn shorten(text: &str, max: usize) -> String {
         .collect()
 }
 
-/// Shortens sentences, whose cause comes first: an ellipsis replaces their end.
+/// Escapes control characters and truncates `text` to `max` characters by replacing its end with an
+/// ellipsis. Use this for messages, which state the cause first.
 #[must_use]
-pub fn beginning(text: &str, max: usize) -> String {
-    let text = visible(text);
+pub fn truncate_end(text: &str, max: usize) -> String {
+    let text = escape_control(text);
     match text.chars().count() <= max {
         true => text.into_owned(),
         false => text
@@ -36,23 +37,23 @@ pub fn beginning(text: &str, max: usize) -> String {
     }
 }
 
-/// [`shorten`] for bytes; invalid UTF-8 becomes `\u{fffd}`.
+/// Like [`truncate_middle`], but for bytes. Invalid UTF-8 becomes `\u{fffd}`.
 #[must_use]
-pub fn shorten_bytes(bytes: &[u8], max: usize) -> String {
-    // Avoids decoding megabytes: a character takes at most four bytes.
+pub fn truncate_middle_bytes(bytes: &[u8], max: usize) -> String {
+    // Decode only the two ends of a large input. A character takes at most four bytes.
     let keep = max.saturating_mul(4);
     if bytes.len() <= keep.saturating_mul(2) {
-        return shorten(&String::from_utf8_lossy(bytes), max);
+        return truncate_middle(&String::from_utf8_lossy(bytes), max);
     }
     let head = String::from_utf8_lossy(&bytes[..keep]);
     let tail = String::from_utf8_lossy(&bytes[bytes.len() - keep..]);
-    shorten(&format!("{head}{tail}"), max)
+    truncate_middle(&format!("{head}{tail}"), max)
 }
 
-/// The text with control characters written as escapes, so that it can neither break a table nor
-/// move the cursor. Tabs become spaces.
+/// Escapes control and invisible characters, so that `text` cannot break a table or move the
+/// cursor. Tabs become spaces.
 #[must_use]
-pub fn visible(text: &str) -> Cow<'_, str> {
+pub fn escape_control(text: &str) -> Cow<'_, str> {
     if !text.chars().any(is_invisible) {
         return Cow::Borrowed(text);
     }
@@ -95,7 +96,7 @@ pub(crate) fn is_message_log(line: &str) -> bool {
     is_message && !has_any(&ERRORS) && !prefix.starts_with(char::is_whitespace)
 }
 
-/// Control characters, and characters that hide text or change its direction.
+/// Returns whether `c` is a control character, or one that hides text or changes its direction.
 fn is_invisible(c: char) -> bool {
     c.is_control()
         || matches!(
@@ -113,26 +114,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn short_text_stays_as_it_is() {
-        assert_eq!(shorten("hello", 5), "hello");
-        assert_eq!(shorten("", 0), "");
+    fn short_text_is_unchanged() {
+        assert_eq!(truncate_middle("hello", 5), "hello");
+        assert_eq!(truncate_middle("", 0), "");
     }
 
     #[test]
-    fn long_text_loses_its_middle() {
-        assert_eq!(shorten("abcdefghij", 7), "abcd…ij");
-        assert_eq!(shorten("日本語日本語", 4), "日本…語");
-        assert_eq!(shorten("abc", 1), "…");
-        assert_eq!(shorten("abc", 0), "");
+    fn long_text_is_truncated_in_the_middle() {
+        assert_eq!(truncate_middle("abcdefghij", 7), "abcd…ij");
+        assert_eq!(truncate_middle("日本語日本語", 4), "日本…語");
+        assert_eq!(truncate_middle("abc", 1), "…");
+        assert_eq!(truncate_middle("abc", 0), "");
     }
 
     #[test]
-    fn control_characters_are_visible() {
+    fn control_characters_are_escaped() {
         assert_eq!(
-            visible("a\u{1b}[31mb\r\n\u{202e}"),
+            escape_control("a\u{1b}[31mb\r\n\u{202e}"),
             "a\\u{1b}[31mb\\r\\n\\u{202e}"
         );
-        assert_eq!(visible("a\tb"), "a b");
+        assert_eq!(escape_control("a\tb"), "a b");
     }
 
     #[test]
@@ -155,9 +156,9 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_quoted_too() {
-        assert_eq!(shorten_bytes(b"a\xffb", 10), "a\u{fffd}b");
+    fn truncates_invalid_utf8_and_large_input() {
+        assert_eq!(truncate_middle_bytes(b"a\xffb", 10), "a\u{fffd}b");
         let long = vec![b'x'; 5_000_000];
-        assert_eq!(shorten_bytes(&long, 20).chars().count(), 20);
+        assert_eq!(truncate_middle_bytes(&long, 20).chars().count(), 20);
     }
 }

@@ -1,20 +1,22 @@
-//! `echo`: a node answers with what it was sent. The first thing a program can get right.
+//! The `echo` workload, in which a node responds with the value that it received. This is the
+//! simplest workload.
 
-use checker::run::{Anomaly, CheckResult, Findings, Operation};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Operation};
 use protocol::number;
 
-use crate::monitor::{Monitor, NewMonitor};
-use crate::words::counted;
+use crate::monitor::{Monitor, MonitorFactory};
+use crate::words::pluralize;
 
-/// Its monitors, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[("echo", |_| Box::<EchoMonitor>::default())];
+/// The monitors of this workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] =
+    &[("echo", |_| Box::<EchoMonitor>::default())];
 
-/// Every answer carries the value that was sent. Any JSON value may be sent; numbers are compared
-/// by value.
+/// Checks that every response contains the value of its request. The value may be any JSON, and
+/// numbers are compared by value.
 #[derive(Debug, Default)]
 struct EchoMonitor {
-    answers: u64,
-    mismatches: Findings,
+    response_count: u64,
+    mismatches: AnomalyCollector,
 }
 
 impl EchoMonitor {
@@ -30,13 +32,13 @@ impl Monitor for EchoMonitor {
         if !op.is_ok() {
             return;
         }
-        self.answers += 1;
-        let (sent, answered) = (&op.invocation.value, &op.completion.value);
-        if !number::same(sent, answered) {
-            self.mismatches.add(|| {
+        self.response_count += 1;
+        let (sent, received) = (&op.invocation.value, &op.completion.value);
+        if !number::json_eq(sent, received) {
+            self.mismatches.push_with(|| {
                 let node = &op.invocation.node;
                 let summary =
-                    format!("Echo mismatch: {node} returned {answered}, expected {sent}.");
+                    format!("Echo mismatch: {node} returned {received}, expected {sent}.");
                 Anomaly::new("echo-mismatch", summary).with_op(op)
             });
         }
@@ -47,58 +49,58 @@ impl Monitor for EchoMonitor {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let otherwise = format!(
+        let pass_summary = format!(
             "Every response matched its request ({} checked).",
-            counted(self.answers, "response")
+            pluralize(self.response_count, "response")
         );
         std::mem::take(&mut self.mismatches)
-            .into_result(Self::NAME, &otherwise)
-            .if_tested(self.answers, "no echo request succeeded")
-            .with_figure("answers", self.answers)
+            .into_result(Self::NAME, &pass_summary)
+            .require_coverage(self.response_count, "no echo request succeeded")
+            .with_stat("answers", self.response_count)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::monitor::judge_by;
+    use crate::monitor::run_monitor;
     use checker::Verdict;
     use checker::run::test_history::TestHistory;
     use serde_json::Value;
 
-    fn judge(sent: &str, answered: &str) -> CheckResult {
+    fn check_echo(sent: &str, received: &str) -> CheckResult {
         let json = |text: &str| -> Value { serde_json::from_str(text).expect("json") };
         let mut history = TestHistory::new();
-        history.ok("n0", "echo", json(sent), json(answered));
-        judge_by(&mut EchoMonitor::default(), history)
+        history.ok("n0", "echo", json(sent), json(received));
+        run_monitor(&mut EchoMonitor::default(), history)
     }
 
     #[test]
-    fn the_same_value_in_another_spelling_is_an_echo() {
-        for (sent, answered) in [
+    fn accepts_equivalent_json() {
+        for (sent, received) in [
             (r#""Please echo 35""#, r#""Please echo \u0033\u0035""#),
             (r#"{"a":[1,{}],"b":null}"#, r#"{"b":null,"a":[1.0,{}]}"#),
             ("9007199254740993", "9007199254740993"),
         ] {
-            assert_eq!(judge(sent, answered).verdict, Verdict::Valid, "{sent}");
+            assert_eq!(check_echo(sent, received).verdict, Verdict::Valid, "{sent}");
         }
     }
 
     #[test]
-    fn another_value_is_a_mismatch() {
-        for (sent, answered) in [
+    fn different_value_is_a_mismatch() {
+        for (sent, received) in [
             (r#""Please echo 35""#, r#""please echo 35""#),
             (r#""""#, "null"),
             ("9007199254740993", "9007199254740992"),
             (r#"{"a":1}"#, r#"{"a":1,"b":2}"#),
         ] {
-            let result = judge(sent, answered);
+            let result = check_echo(sent, received);
             assert_eq!(result.verdict, Verdict::Invalid, "{sent}");
             assert_eq!(result.anomalies[0].kind, "echo-mismatch");
             assert_eq!(result.anomalies[0].ops, [0]);
         }
         assert_eq!(
-            judge("\"a\"", "\"b\"").summary,
+            check_echo("\"a\"", "\"b\"").summary,
             "Echo mismatch: n0 returned \"b\", expected \"a\"."
         );
     }

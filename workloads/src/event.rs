@@ -1,9 +1,9 @@
-//! Everything that happens in a run, as one type: what the core emits and what checks, the
-//! journal, the history and the progress line consume.
+//! The events of a run. The engine emits them, and the checks, the journal, the history and the
+//! progress display consume them.
 
 use std::sync::Arc;
 
-use checker::canonical;
+use checker::canonical_json;
 use checker::run::{Invocation, Operation};
 use protocol::RawValue;
 use serde::Deserialize;
@@ -12,23 +12,23 @@ use serde_json::Value;
 use crate::options::Fault;
 use crate::problem::Problem;
 
-/// Something that happened.
+/// An event in a run.
 #[derive(Debug, Clone)]
 pub enum Event {
-    /// A client begins an operation.
+    /// A client invoked an operation.
     Invoke(Box<Invocation>),
-    /// An operation ends.
+    /// An operation completed.
     Complete(Box<Operation>),
-    /// A message goes its way.
+    /// A message was sent, delivered or dropped.
     Message(MessageEvent),
-    /// The nemesis acts.
+    /// The nemesis started or stopped a fault.
     Fault(FaultEvent),
-    /// A node changes its state or causes a problem.
+    /// A node changed state or misbehaved.
     Node(NodeEvent),
 }
 
 impl Event {
-    /// When, in nanoseconds since the run began.
+    /// Returns the time of the event, in nanoseconds since the start of the run.
     #[must_use]
     pub fn time_ns(&self) -> u64 {
         match self {
@@ -41,126 +41,133 @@ impl Event {
     }
 }
 
-/// One step of one message.
+/// The sending, delivery or loss of a message.
 #[derive(Debug, Clone)]
 pub struct MessageEvent {
-    /// When, in nanoseconds since the run began.
+    /// The time of the event, in nanoseconds since the start of the run.
     pub time_ns: u64,
-    /// The message's number in this run.
+    /// The message ID, which is unique within the run.
     pub id: u64,
-    /// What happens to it.
-    pub step: MessageStep,
-    /// Who sent it.
+    /// Whether the message was sent, delivered or dropped.
+    pub kind: MessageEventKind,
+    /// The sender, as stated in the envelope.
     pub src: Arc<str>,
-    /// Who shall receive it.
+    /// The recipient.
     pub dest: Arc<str>,
-    /// Whether it is between nodes, or a node and a service, and not from or to a client.
-    pub between_nodes: bool,
-    /// Its body.
+    /// Whether the message is between two nodes or between a node and a service. `false` for client
+    /// traffic.
+    pub is_internal: bool,
+    /// The unparsed message body.
     pub body: Arc<RawValue>,
-    /// Why it was dropped or what happened to it on the way.
-    pub why: Option<Arc<str>>,
+    /// The reason why the message was dropped, or another note about its delivery.
+    pub note: Option<Arc<str>>,
 }
 
-/// Begins the `why` of a message that a node sends in another's name; the node's id follows.
-pub const WRITTEN_BY: &str = "written by ";
+/// Prefix of the `note` on a message that a node sent under another participant's name. The ID of
+/// the actual sender follows.
+pub const WRITTEN_BY_PREFIX: &str = "written by ";
 
-/// Begins the `why` of a reply that a service made from an outdated value; the newest one follows.
-pub const STALE: &str = "stale: the key holds ";
+/// Prefix of the `note` on a service response that is based on a stale value. The current value
+/// follows.
+pub const STALE_PREFIX: &str = "stale: the key holds ";
 
-/// The `why` of a message that a lossy link dropped at random.
-pub const LOST: &str = "lost";
+/// The `note` on a message that a lossy link dropped at random.
+pub const LOST_NOTE: &str = "lost";
 
 impl MessageEvent {
-    /// The participant that wrote a message which is sent. Right programs forward requests in a
-    /// client's name, and answer in another node's.
+    /// Returns the participant that actually sent the message. Meaningful only for `Send` events.
+    ///
+    /// This can differ from `src`, because a correct program may forward a request under the
+    /// client's name, or respond under another node's name.
     #[must_use]
-    pub fn writer(&self) -> &str {
+    pub fn actual_sender(&self) -> &str {
         let other = self
-            .why
+            .note
             .as_ref()
-            .and_then(|why| why.strip_prefix(WRITTEN_BY));
+            .and_then(|why| why.strip_prefix(WRITTEN_BY_PREFIX));
         other.unwrap_or(&self.src)
     }
 
-    /// The `key` of a request to a service, as canonical JSON; null if it has none.
+    /// Returns the `key` field of the body as canonical JSON, or `null` if there is none. Intended
+    /// for requests to services.
     #[must_use]
     pub fn key(&self) -> String {
         #[derive(Default, Deserialize)]
-        struct Keyed {
+        struct KeyField {
             #[serde(default)]
             key: Value,
         }
-        let keyed: Keyed = serde_json::from_str(self.body.get()).unwrap_or_default();
-        canonical(&keyed.key)
+        let parsed: KeyField = serde_json::from_str(self.body.get()).unwrap_or_default();
+        canonical_json(&parsed.key)
     }
 }
 
-/// What happens to a message.
+/// The kind of a message event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MessageStep {
-    /// It was sent.
+pub enum MessageEventKind {
+    /// The message was sent.
     Send,
-    /// It was handed to its receiver.
+    /// The message was delivered to its recipient.
     Deliver,
-    /// It was lost.
+    /// The message was dropped.
     Drop,
 }
 
-/// The nemesis begins or ends a fault.
+/// The start or the end of a fault that the nemesis injects.
 #[derive(Debug, Clone)]
 pub struct FaultEvent {
-    /// When, in nanoseconds since the run began.
+    /// The time of the event, in nanoseconds since the start of the run.
     pub time_ns: u64,
-    /// Which fault.
+    /// The kind of fault.
     pub fault: Fault,
-    /// Whether it begins or is healed.
-    pub begins: bool,
-    /// What it does, for people: "partition: n0 n1 | n2 n3 n4".
-    pub what: String,
-    /// The nodes concerned.
+    /// `true` if the fault starts, and `false` if it is healed.
+    pub is_start: bool,
+    /// A human-readable description, such as "partition: n0 n1 | n2 n3 n4".
+    pub description: String,
+    /// The IDs of the affected nodes.
     pub nodes: Vec<String>,
 }
 
-/// Something about one node.
+/// A lifecycle change or a problem of one node.
 #[derive(Debug, Clone)]
 pub struct NodeEvent {
-    /// When, in nanoseconds since the run began.
+    /// The time of the event, in nanoseconds since the start of the run.
     pub time_ns: u64,
-    /// The node's id.
+    /// The node's ID.
     pub node: Arc<str>,
-    /// What.
+    /// The kind of event.
     pub kind: NodeEventKind,
 }
 
-/// What can be said about a node.
+/// The kind of a node event.
 #[derive(Debug, Clone)]
 pub enum NodeEventKind {
-    /// Its process is being started, the n-th time (from 1).
+    /// The node's process is starting. Holds the number of starts so far, including this one.
     Starting(u32),
-    /// It answered `init`.
+    /// The node responded to `init`.
     Ready,
-    /// It was killed by the nemesis.
+    /// The nemesis killed the node.
     Killed,
-    /// It was stopped by the nemesis.
+    /// The nemesis paused the node.
     Paused,
-    /// It was continued.
+    /// The node was resumed after a pause.
     Resumed,
-    /// It did something wrong.
+    /// The node misbehaved, for example by violating the protocol.
     Problem(ProblemEvent),
 }
 
 /// One occurrence of a problem.
 #[derive(Debug, Clone)]
 pub struct ProblemEvent {
-    /// Which kind.
+    /// The kind of problem.
     pub problem: Problem,
-    /// What happened, in a sentence or two, with the line quoted (shortened) where there is one.
-    pub what: String,
-    /// What to do about it; starts from the kind's own hint.
+    /// A description in one or two sentences. It quotes the offending line (shortened), if there is
+    /// one.
+    pub description: String,
+    /// Advice on how to fix the problem. Defaults to the general hint for this kind of problem.
     pub hint: String,
-    /// The message concerned, if it got a number.
+    /// The ID of the offending message, if it was assigned one.
     pub message: Option<u64>,
-    /// The operation concerned, by the index of its invocation.
+    /// The history index of the invocation of the affected operation.
     pub op: Option<u64>,
 }

@@ -1,4 +1,4 @@
-//! Generators: what clients invoke, and how they understand answers.
+//! The `Generator` trait, which produces client operations and interprets the responses.
 
 use checker::EventKind;
 use checker::run::OpError;
@@ -6,28 +6,29 @@ use protocol::{Body, Reply, Request, error_by_code};
 use serde_json::{Map, Value};
 
 use crate::options::RunOptions;
-use crate::random::Stream;
+use crate::random::RandomStream;
 
-/// Makes the generator of a run.
-pub(crate) type NewGenerator = fn(&Setup<'_>) -> Box<dyn Generator>;
+/// A function that creates the generator for a run.
+pub(crate) type GeneratorFactory = fn(&RunSetup<'_>) -> Box<dyn Generator>;
 
-/// The run of a workload.
+/// The configuration of a run, from which generators and monitors are created.
 #[derive(Debug, Clone, Copy)]
-pub struct Setup<'a> {
-    /// All options.
+pub struct RunSetup<'a> {
+    /// The options of the run.
     pub options: &'a RunOptions,
-    /// The nodes, in order.
+    /// The IDs of all nodes, in index order.
     pub node_ids: &'a [String],
 }
 
-impl Setup<'_> {
-    /// How many clients read in the final phase: the first one of each node that has any.
+impl RunSetup<'_> {
+    /// Returns the number of clients that read in the final phase: one for each node that has a
+    /// client.
     #[must_use]
-    pub fn readers(&self) -> usize {
+    pub fn reader_count(&self) -> usize {
         self.options.client_count().min(self.node_ids.len())
     }
 
-    /// The neighbours of every node, by name.
+    /// Returns a map from each node ID to the IDs of its neighbours.
     #[must_use]
     pub fn topology(&self) -> Map<String, Value> {
         let ids = self.node_ids;
@@ -39,59 +40,61 @@ impl Setup<'_> {
         named.collect()
     }
 
-    /// The nodes that are read in the final phase.
+    /// Returns the IDs of the nodes that are read in the final phase.
     #[must_use]
-    pub fn nodes_read(&self) -> &[String] {
-        &self.node_ids[..self.readers()]
+    pub fn final_read_nodes(&self) -> &[String] {
+        &self.node_ids[..self.reader_count()]
     }
 }
 
-/// One client, as generators see it.
+/// The information about a client that is available to a generator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ClientView {
-    /// 0, 1, ... up to the number of clients; stays the same when the history's process number
-    /// changes after an indeterminate operation.
+pub struct ClientContext {
+    /// The zero-based index of the client. Unlike the process number in the history, it does not
+    /// change after an indeterminate operation.
     pub slot: usize,
-    /// The index of the node that it always talks to: `slot` modulo the number of nodes.
+    /// The index of the node that the client is bound to: `slot` modulo the number of nodes.
     pub node: usize,
     /// Whether any node has sent a message to another node so far in this run.
-    pub nodes_talk: bool,
+    pub nodes_communicate: bool,
 }
 
-/// An operation to be issued.
+/// An operation that a client is about to invoke.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Op {
-    /// What kind: `read`, `add`, ...
+pub struct GeneratedOp {
+    /// The function name, such as `read` or `add` (Jepsen's `:f`).
     pub f: &'static str,
-    /// The object concerned, where there are several.
+    /// The key, if the workload has several independent objects.
     pub key: Option<Value>,
-    /// The argument as it stands in the history.
+    /// The argument, as it is recorded in the history.
     pub value: Value,
-    /// What is sent to the node.
+    /// The request to send to the node.
     pub request: Request,
-    /// The type of a good answer: `add_ok`.
+    /// The message type of a successful response, such as `add_ok`.
     pub reply_kind: &'static str,
-    /// Whether it changes nothing, so that a timeout means that it did not happen.
+    /// Whether the operation has no side effects. If so, a timeout or an indefinite error is
+    /// recorded as `fail` rather than `info`.
     pub is_read_only: bool,
 }
 
-/// How an answer is understood.
+/// The outcome of an operation, as determined from its response.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Answer {
-    /// It certainly happened, with this result.
+pub enum OpOutcome {
+    /// The operation took effect and returned this result.
     Ok(Value),
-    /// It certainly did not happen.
+    /// The operation definitely did not take effect.
     Fail(OpError),
-    /// It may have happened.
+    /// The operation may or may not have taken effect.
     Info(OpError),
-    /// The answer is not what the protocol says; the text completes "expected ...".
+    /// The response violates the protocol. Holds a phrase that completes "expected ...".
     Malformed(String),
 }
 
-impl Answer {
-    /// The error of an operation whose answer is not what the protocol says.
+impl OpOutcome {
+    /// Builds the error that is recorded for a malformed response. `expected` completes "expected
+    /// ...".
     #[must_use]
-    pub fn malformed(expected: &str) -> OpError {
+    pub fn malformed_error(expected: &str) -> OpError {
         OpError {
             code: None,
             name: "malformed-reply".to_owned(),
@@ -99,7 +102,7 @@ impl Answer {
         }
     }
 
-    /// How it ends an operation.
+    /// Returns the type of the completion in the history. A malformed response is indeterminate.
     #[must_use]
     pub fn kind(&self) -> EventKind {
         match self {
@@ -110,78 +113,101 @@ impl Answer {
     }
 }
 
-/// What clients do: draws operations and understands answers. A pure state machine: the only
-/// randomness is the stream handed in, and the j-th call of [`Generator::next`] for a slot must
-/// not depend on what other slots did in between, except through answers received.
+/// Generates client operations and interprets their responses.
+///
+/// Implementations must be deterministic state machines whose only source of randomness is the
+/// stream passed in. The j-th call of [`Generator::next`] for a slot must not depend on the
+/// activity of other slots, except through the responses received.
 pub trait Generator: Send {
-    /// The name by which a client sends: c1, c2, ...
+    /// Returns the address of the client in `slot`. Defaults to `c1`, `c2` and so on.
     fn client_name(&self, slot: usize) -> String {
         format!("c{}", slot + 1)
     }
 
-    /// Further fields of the `init` of a node.
-    fn init(&self, node: usize) -> Body {
+    /// Returns extra fields for the `init` request of the node with this index.
+    fn init_fields(&self, node: usize) -> Body {
         let _ = node;
         Body::new()
     }
 
-    /// Requests that a node gets after `init`, also after a restart, and must answer before
-    /// operations reach it; each with the type of its answer.
-    fn setup(&self, node: usize) -> Vec<(Request, &'static str)> {
+    /// Returns the requests that a node must respond to after every `init`, before it receives
+    /// operations. Each is paired with its expected response type.
+    fn setup_requests(&self, node: usize) -> Vec<(Request, &'static str)> {
         let _ = node;
         Vec::new()
     }
 
-    /// The next operation of a client in the main phase; `None` to let this turn pass.
-    fn next(&mut self, process: ClientView, random: &mut Stream) -> Option<Op>;
+    /// Returns a client's next operation in the main phase, or `None` to skip this turn.
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp>;
 
-    /// The operation of a client in one round of a pass of the final phase, after all faults are
-    /// healed. All clients finish a round before the next one begins; a pass ends with the first
-    /// round in which no client has an operation.
-    fn final_read(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
+    /// Returns a client's operation for one round of the final phase, which starts after all faults
+    /// are healed.
+    ///
+    /// The final phase consists of passes, and each pass of rounds. All clients finish a round
+    /// before the next one starts. A pass ends with the first round in which no client has an
+    /// operation.
+    fn next_final_op(
+        &mut self,
+        pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
         let _ = (pass, round, process);
         None
     }
 
-    /// The request that is sent next if an answer says that the operation is not done yet.
-    fn ask_again(&mut self, process: ClientView, reply: &Reply) -> Option<Request> {
+    /// Returns a follow-up request if `reply` indicates that the operation is still in progress.
+    fn follow_up_request(&mut self, process: ClientContext, reply: &Reply) -> Option<Request> {
         let _ = (process, reply);
         None
     }
 
-    /// The end of a lease that a client was just granted: an operation that happens without a
-    /// message, and how many nanoseconds after the lease was asked for.
-    fn expiry(&mut self, process: ClientView) -> Option<(Op, u64)> {
+    /// Returns the expiry of a lease that the client was just granted: an operation that takes
+    /// effect without a message, and its delay in nanoseconds after the lease was requested.
+    fn lease_expiry(&mut self, process: ClientContext) -> Option<(GeneratedOp, u64)> {
         let _ = process;
         None
     }
 
-    /// Takes the result out of a good answer (one of the operation's `reply_kind`), as it shall
-    /// stand in the history.
+    /// Extracts the result to record in the history from a successful response, whose type is
+    /// `op.reply_kind`.
     ///
     /// # Errors
-    /// What was expected instead, to be read after "expected ".
-    fn value(&mut self, process: ClientView, op: &Op, reply: &Reply) -> Result<Value, String>;
+    ///
+    /// If the response is malformed, returns a phrase that completes "expected ...".
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String>;
 
-    /// Hears how an operation of a client ended without a good answer.
-    fn failed(&mut self, process: ClientView, op: &Op, error: &OpError) {
+    /// Notifies the generator that a client's operation ended without a successful response.
+    fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
         let _ = (process, op, error);
     }
 
-    /// Understands an answer. The default takes good answers through [`Generator::value`] and
-    /// types errors by the registry.
-    fn answer(&mut self, process: ClientView, op: &Op, reply: &Reply) -> Answer {
-        understand(self, process, op, reply)
+    /// Determines the outcome of an operation from its response. By default, successful responses
+    /// go through [`Generator::extract_result`], and errors are classified as definite or
+    /// indefinite by their code.
+    fn interpret_response(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        default_interpret_response(self, process, op, reply)
     }
 }
 
-/// What [`Generator::answer`] does unless a workload has its own way.
-pub(crate) fn understand<G: Generator + ?Sized>(
+/// The default implementation of [`Generator::interpret_response`], for use by generators that
+/// override it.
+pub(crate) fn default_interpret_response<G: Generator + ?Sized>(
     generator: &mut G,
-    process: ClientView,
-    op: &Op,
+    process: ClientContext,
+    op: &GeneratedOp,
     reply: &Reply,
-) -> Answer {
+) -> OpOutcome {
     if let Some(code) = reply.error_code() {
         let text = reply
             .get("text")
@@ -194,18 +220,18 @@ pub(crate) fn understand<G: Generator + ?Sized>(
             name: name.to_owned(),
             text: text.to_owned(),
         };
-        generator.failed(process, op, &error);
+        generator.on_op_error(process, op, &error);
         return match def {
-            Some(def) if def.definite => Answer::Fail(error),
-            _ if op.is_read_only => Answer::Fail(error),
-            _ => Answer::Info(error),
+            Some(def) if def.definite => OpOutcome::Fail(error),
+            _ if op.is_read_only => OpOutcome::Fail(error),
+            _ => OpOutcome::Info(error),
         };
     }
     if reply.kind() != op.reply_kind {
-        return Answer::Malformed(format!("an answer of type `{}`", op.reply_kind));
+        return OpOutcome::Malformed(format!("an answer of type `{}`", op.reply_kind));
     }
-    match generator.value(process, op, reply) {
-        Ok(value) => Answer::Ok(value),
-        Err(expected) => Answer::Malformed(expected),
+    match generator.extract_result(process, op, reply) {
+        Ok(value) => OpOutcome::Ok(value),
+        Err(expected) => OpOutcome::Malformed(expected),
     }
 }

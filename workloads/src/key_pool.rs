@@ -1,48 +1,53 @@
-//! Keys that are written a few times each and then replaced, as in Elle's generators.
+//! A rotating pool of keys, as in Elle's generators. Each key is retired after a fixed number of
+//! writes.
 
 use crate::options::RunOptions;
-use crate::random::Stream;
+use crate::random::RandomStream;
 
-/// Number of keys in use at a time, unless `key_count` says otherwise.
-const KEY_COUNT: usize = 10;
+/// Number of active keys if `key_count` is not set.
+const DEFAULT_KEY_COUNT: usize = 10;
 
-/// The keys in use. Each place of the pool is drawn half as often as the one before it, so that
-/// some keys are contended and others live long. A key that has had its writes makes way for a new
-/// one, so that no list or log grows with the run.
+/// The set of active keys.
+///
+/// Each slot is sampled half as often as the previous one, so that some keys are contended and
+/// others are long-lived. A key that reaches its write limit is replaced, so that lists and logs
+/// stay bounded in long runs.
 #[derive(Debug)]
 pub(crate) struct KeyPool {
-    /// By place: the key, and the number of its writes.
-    places: Vec<(u64, u32)>,
+    /// The key in each slot, and its number of writes.
+    slots: Vec<(u64, u32)>,
     max_writes: u32,
     next_key: u64,
 }
 
 impl KeyPool {
     pub(crate) fn new(options: &RunOptions) -> Self {
-        let count = options.key_count.unwrap_or(KEY_COUNT) as u64;
-        // Further places would be drawn less than once in 2^64 times.
+        let count = options.key_count.unwrap_or(DEFAULT_KEY_COUNT) as u64;
+        // Slots beyond the 64th would be sampled with a probability below 2^-64.
         let keys = (0..count).rev().take(u64::BITS as usize);
         Self {
-            places: keys.map(|key| (key, 0)).collect(),
+            slots: keys.map(|key| (key, 0)).collect(),
             max_writes: options.max_writes_per_key,
             next_key: count,
         }
     }
 
-    /// The remainder of a geometric distribution is that distribution, cut off.
-    fn place(&self, random: &mut Stream) -> usize {
-        random.bits().leading_zeros() as usize % self.places.len()
+    /// Samples a slot from a truncated geometric distribution, by reducing a geometric variate
+    /// modulo the number of slots.
+    fn sample_slot(&self, random: &mut RandomStream) -> usize {
+        random.next_u64().leading_zeros() as usize % self.slots.len()
     }
 
-    /// A key to be read.
-    pub(crate) fn read(&self, random: &mut Stream) -> u64 {
-        self.places[self.place(random)].0
+    /// Samples a key to read.
+    pub(crate) fn sample_read_key(&self, random: &mut RandomStream) -> u64 {
+        self.slots[self.sample_slot(random)].0
     }
 
-    /// A key to be written.
-    pub(crate) fn write(&mut self, random: &mut Stream) -> u64 {
-        let place = self.place(random);
-        let (key, writes) = &mut self.places[place];
+    /// Samples a key to write, and counts the write. A key that has reached its limit is replaced
+    /// first.
+    pub(crate) fn sample_write_key(&mut self, random: &mut RandomStream) -> u64 {
+        let slot = self.sample_slot(random);
+        let (key, writes) = &mut self.slots[slot];
         if *writes == self.max_writes {
             (*key, *writes) = (self.next_key, 0);
             self.next_key += 1;

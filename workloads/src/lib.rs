@@ -1,21 +1,23 @@
-//! What clients ask of a node, how answers become operations, and which checks judge them.
+//! Workloads define the requests that clients send, how responses become operations in the history,
+//! and which checks apply.
 //!
-//! - [`Workload`]: a struct of data, one file each: its messages and what the system guarantees.
-//!   [`built_in_workloads`] lists them.
-//! - [`Monitor`]: judges what a history does not have, such as messages and faults.
-//! - [`RunOptions`]: everything that can be said about a run, by flags or in a suite.
-//! - [`Event`]: everything that happens in a run, for checks, journals and progress alike.
-//! - [`run_checks`]: judges a whole run: every check, and statistics.
-//! - [`anomaly`]: what anomalies mean, as data.
-//! - [`problem`]: what a node can do wrong on the wire, as data.
-//! - [`quorum_kv`]: clients of a replicated store over HTTP, and how consistent it was.
-//! - [`scenario`]: clusters of programs that talk over TCP, read from TOML.
-//! - [`suite`]: what a program is graded by, read from TOML.
-//! - [`toml_file`]: files that people write, and what is wrong with them.
-//! - [`workload_file`]: workloads that are read from TOML.
-//! - [`transcript`]: lines in, lines expected out, and what differs.
+//! - [`Workload`]: the messages and guarantees of a system. [`built_in_workloads`] lists the
+//!   built-in ones.
+//! - [`Monitor`]: checks events that are not part of the history, such as messages and faults.
+//! - [`RunOptions`]: the settings of a run, from command-line flags or a suite.
+//! - [`Event`]: the event stream that feeds the checks, the journal and the progress display.
+//! - [`run_checks`]: runs all checks and computes the statistics of a run.
+//! - [`anomaly`]: the catalogue of anomalies.
+//! - [`problem`]: the catalogue of protocol violations.
+//! - [`quorum_kv`]: HTTP clients and consistency checks for a replicated key-value store.
+//! - [`scenario`]: TOML definitions of clusters whose programs communicate over TCP.
+//! - [`suite`]: TOML definitions of grading suites.
+//! - [`toml_file`]: parsing and diagnostics for hand-written TOML files.
+//! - [`workload_file`]: custom workloads defined in TOML.
+//! - [`transcript`]: tests that send fixed input lines and compare the output with the expected
+//!   lines.
 //! - [`variant`]: the catalogue for mutation testing of suites.
-//! - [`random`]: independent random streams, each with a label, from one seed.
+//! - [`random`]: independent, labelled random streams derived from one seed.
 
 pub mod anomaly;
 mod anti_entropy;
@@ -59,14 +61,14 @@ mod workload;
 pub mod workload_file;
 
 pub use event::Event;
-pub use generator::{Answer, ClientView, Generator, Op, Setup};
-pub use maelstrom::PASSES as MAELSTROM_PASSES;
+pub use generator::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup};
+pub use maelstrom::PASS_REASON_KEY as MAELSTROM_PASSES;
 pub use monitor::Monitor;
-pub use operations::{Required, Rpc};
+pub use operations::{RequiredOp, RpcExample};
 pub use options::RunOptions;
 pub use recorder::OpRecorder;
 pub use registry::{
-    built_in_workloads, load_workload, workload_by_name, workload_names, workload_of,
+    built_in_workloads, load_workload, resolve_workload, workload_by_name, workload_names,
 };
 pub use side_channel::SIDE_CHANNEL;
-pub use workload::{AvailabilityRule, Bug, CheckDef, Guaranteed, Requirement, Workload};
+pub use workload::{AvailabilityRule, Bug, CheckDef, GuaranteeSpec, Requirement, Workload};

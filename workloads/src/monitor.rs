@@ -1,23 +1,28 @@
-//! Monitors: judgements over everything that happens in a run.
+//! The `Monitor` trait, for checks that observe all events of a run.
 
 use checker::run::{CheckResult, Invocation, Operation};
 
 use crate::event::Event;
-use crate::generator::Setup;
+use crate::generator::RunSetup;
 
-/// Makes the monitor of a run.
-pub(crate) type NewMonitor = fn(&Setup<'_>) -> Box<dyn Monitor>;
+/// A function that creates a monitor for a run.
+pub(crate) type MonitorFactory = fn(&RunSetup<'_>) -> Box<dyn Monitor>;
 
-/// A fold over the events of a run, for what its history does not have: messages, faults, crashes,
-/// limits. What clients may rely on is a [`Guarantee`](checker::Guarantee) and needs no monitor.
+/// A check that consumes the events of a run one at a time.
 ///
-/// Every invocation is followed by exactly one completion: operations that are pending when the run
-/// ends are completed as `info`. One fold may decide several checks; its result `R` is then a list.
+/// Monitors see information that the history lacks, such as messages, faults, crashes and resource
+/// limits. A property of the client history alone is a [`Guarantee`](checker::Guarantee) and needs
+/// no monitor.
+///
+/// Every invocation is followed by exactly one completion. Operations that are pending when the run
+/// ends complete as `info`. A monitor that implements several checks uses a list as its result type
+/// `R`.
 pub trait Monitor<R = CheckResult>: Send {
-    /// The name in verdicts: `convergence`, ...
+    /// Returns the name of the check in reports, such as `convergence`.
     fn name(&self) -> &'static str;
 
-    /// Takes the next event. The default passes operations on and ignores everything else.
+    /// Handles the next event. By default, forwards operations to `on_invoke` and `on_complete` and
+    /// ignores other events.
     fn on_event(&mut self, event: &Event) {
         match event {
             Event::Invoke(op) => self.on_invoke(op),
@@ -26,45 +31,46 @@ pub trait Monitor<R = CheckResult>: Send {
         }
     }
 
-    /// An operation is invoked.
+    /// Handles the invocation of an operation.
     fn on_invoke(&mut self, op: &Invocation) {
         let _ = op;
     }
 
-    /// An operation completes.
+    /// Handles the completion of an operation.
     fn on_complete(&mut self, op: &Operation) {
         let _ = op;
     }
 
-    /// The run ends before its time: no node is to blame for what is missing.
-    fn interrupted(&mut self) {}
+    /// Called when the run is stopped early. Nodes must not be blamed for work that they had no
+    /// time to finish.
+    fn on_interrupt(&mut self) {}
 
-    /// Whether a violation is certain, whatever comes later.
+    /// Returns whether a violation is certain, regardless of later events.
     fn is_violated(&self) -> bool {
         false
     }
 
-    /// Whether more time would not change the result. Otherwise final reads are repeated, because
-    /// nodes may not have exchanged everything yet.
+    /// Returns whether waiting longer would leave the result unchanged. If not, the final reads are
+    /// repeated to give nodes more time to replicate.
     fn has_converged(&self) -> bool {
         true
     }
 
-    /// The run is over.
+    /// Returns the result after the last event.
     fn finish(&mut self) -> R;
 }
 
-/// The result of a monitor for a history written by hand.
+/// Runs `monitor` on a handwritten history and returns its result.
 #[cfg(test)]
-pub(crate) fn judge_by(
+pub(crate) fn run_monitor(
     monitor: &mut dyn Monitor,
     history: checker::run::test_history::TestHistory,
 ) -> CheckResult {
-    use checker::run::test_history::Step;
-    for step in &history.into_steps() {
+    use checker::run::test_history::TestEvent;
+    for step in &history.into_events() {
         match step {
-            Step::Invoke(invocation) => monitor.on_invoke(invocation),
-            Step::Complete(operation) => monitor.on_complete(operation),
+            TestEvent::Invoke(invocation) => monitor.on_invoke(invocation),
+            TestEvent::Complete(operation) => monitor.on_complete(operation),
         }
     }
     monitor.finish()

@@ -1,4 +1,4 @@
-//! Everything that can be said about a run, by the flags of `test` or the keys of a suite.
+//! Run options, which come from the flags of `test` or the keys of a suite.
 
 mod consistency_models;
 mod range;
@@ -13,7 +13,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 pub use consistency_models::ConsistencyModels;
-pub use range::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, MOST_SEEDS, OutOfRange};
+pub use range::{
+    MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
+};
 
 /// The options of one run. Options that also exist in Maelstrom have the same names, meanings and
 /// defaults.
@@ -22,7 +24,7 @@ pub use range::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, MOST_SEED
 pub struct RunOptions {
     /// The workload to run. See `splitbrain list workloads`.
     pub workload: String,
-    /// The file of a workload that is not built in. A run directory has it beside the plan.
+    /// The contents of a custom workload file. A run directory stores it next to the plan.
     #[serde(skip)]
     pub workload_text: Option<std::sync::Arc<str>>,
     /// Number of nodes. Nodes are named n0, n1, and so on.
@@ -128,32 +130,35 @@ impl Default for RunOptions {
 }
 
 impl RunOptions {
-    /// These options where they are given, by the names of their keys, and the others elsewhere.
-    pub(crate) fn or(self, others: &Self, is_given: impl Fn(&str) -> bool) -> Self {
+    /// Merges two sets of options. Keeps the options for which `is_set` returns true, and takes the
+    /// rest from `defaults`.
+    pub(crate) fn with_defaults(self, defaults: &Self, is_set: impl Fn(&str) -> bool) -> Self {
         let fields = |options: &Self| match serde_json::to_value(options) {
             Ok(Value::Object(fields)) => fields,
             _ => Map::new(),
         };
-        let given = fields(&self).into_iter().filter(|(key, _)| is_given(key));
-        let mut merged = fields(others);
+        let given = fields(&self).into_iter().filter(|(key, _)| is_set(key));
+        let mut merged = fields(defaults);
         merged.extend(given);
-        // Infinity is no number in JSON; `check` refuses it.
+        // JSON cannot represent infinity. In that case, return the options unmerged so that
+        // `validate` rejects them.
         serde_json::from_value(merged.into()).unwrap_or(self)
     }
 
-    /// The nodes' ids: n0, n1, ...
+    /// Returns the node IDs: `n0`, `n1`, and so on.
     #[must_use]
     pub fn node_ids(&self) -> Vec<String> {
         (0..self.node_count).map(|i| format!("n{i}")).collect()
     }
 
-    /// Whether a check of the workload is made.
+    /// Returns whether the check called `name` is enabled, meaning that it is not listed in
+    /// `without`.
     #[must_use]
-    pub fn has_check(&self, name: &str) -> bool {
+    pub fn is_check_enabled(&self, name: &str) -> bool {
         self.without.iter().all(|other| other != name)
     }
 
-    /// How many clients there are.
+    /// Returns the total number of clients.
     #[must_use]
     pub fn client_count(&self) -> usize {
         match self.concurrency {
@@ -167,9 +172,9 @@ impl RunOptions {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(into = "String")]
 pub enum Concurrency {
-    /// In all.
+    /// The total number of clients.
     Total(usize),
-    /// For each node, written `2n`.
+    /// The number of clients per node, written as `2n`.
     PerNode(usize),
 }
 
@@ -203,7 +208,7 @@ impl FromStr for Concurrency {
 
 impl<'de> Deserialize<'de> for Concurrency {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        word_or_number(deserializer)
+        deserialize_string_or_number(deserializer)
     }
 }
 
@@ -229,7 +234,7 @@ impl From<Concurrency> for String {
     }
 }
 
-/// The share of operations that must succeed.
+/// The fraction of operations that must succeed, from 0 to 1.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 #[serde(into = "String")]
 pub struct Availability(pub f64);
@@ -254,7 +259,7 @@ impl FromStr for Availability {
 
 impl<'de> Deserialize<'de> for Availability {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        word_or_number(deserializer)
+        deserialize_string_or_number(deserializer)
     }
 }
 
@@ -277,8 +282,8 @@ impl From<Availability> for String {
     }
 }
 
-/// Reads what may be written as a number or as a text, by the rules for the text.
-fn word_or_number<'de, T, D>(deserializer: D) -> Result<T, D::Error>
+/// Deserializes a string or a number by parsing its string form.
+fn deserialize_string_or_number<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
     T: FromStr<Err = String>,
     D: Deserializer<'de>,
@@ -289,29 +294,29 @@ where
     }
 }
 
-/// Declares an enum of plain words: its list, its spelling, and parsing with the nearest words.
-macro_rules! words {
+/// Declares an enum of keywords, with `Display` and a `FromStr` that suggests similar keywords.
+macro_rules! keyword_enum {
     ($(#[$doc:meta])* $name:ident, $noun:literal,
-     $($(#[doc = $vdoc:literal])+ $variant:ident = $word:literal,)+) => {
+     $($(#[doc = $vdoc:literal])+ $variant:ident = $as_str:literal,)+) => {
         $(#[$doc])*
         #[derive(
             Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
         )]
         pub enum $name {
-            $($(#[doc = $vdoc])+ #[serde(rename = $word)] $variant,)+
+            $($(#[doc = $vdoc])+ #[serde(rename = $as_str)] $variant,)+
         }
 
         impl $name {
-            /// All of them, in the order in which they are documented.
+            /// All variants, in documentation order.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
-            /// How it is written.
+            /// Returns the name used in flags and files.
             #[must_use]
-            pub fn word(self) -> &'static str {
-                match self { $(Self::$variant => $word,)+ }
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $as_str,)+ }
             }
 
-            /// What it means.
+            /// Returns the variant's description.
             #[must_use]
             pub fn doc(self) -> &'static str {
                 match self { $(Self::$variant => concat!($($vdoc),+).trim_ascii(),)+ }
@@ -320,7 +325,7 @@ macro_rules! words {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.pad(self.word())
+                f.pad(self.as_str())
             }
         }
 
@@ -328,15 +333,15 @@ macro_rules! words {
             type Err = String;
 
             fn from_str(text: &str) -> Result<Self, String> {
-                Self::ALL.iter().copied().find(|x| x.word() == text).ok_or_else(|| {
-                    crate::options::unknown($noun, text, Self::ALL.iter().map(|x| x.word()))
+                Self::ALL.iter().copied().find(|x| x.as_str() == text).ok_or_else(|| {
+                    crate::options::unknown_name_message($noun, text, Self::ALL.iter().map(|x| x.as_str()))
                 })
             }
         }
     };
 }
 
-words! {
+keyword_enum! {
     /// A fault that the nemesis can inject.
     Fault, "fault",
     /// Splits the nodes into groups that cannot reach each other.
@@ -361,7 +366,7 @@ words! {
     Isolate = "isolate",
 }
 
-words! {
+keyword_enum! {
     /// The distribution of message latencies.
     LatencyDist, "latency distribution",
     /// Every message has the mean latency.
@@ -372,7 +377,7 @@ words! {
     Exponential = "exponential",
 }
 
-words! {
+keyword_enum! {
     /// The topology that determines each node's neighbors.
     Topology, "topology",
     /// A square grid, with up to four neighbors per node.
@@ -391,11 +396,16 @@ words! {
     Tree4 = "tree4",
 }
 
-/// The sentence for a word that is not in a list, with the nearest words of the list.
+/// Formats an error message for an unknown name. Suggests similar names from `known`, or lists them
+/// all if none is similar.
 #[must_use]
-pub fn unknown<'a>(noun: &str, text: &str, known: impl Iterator<Item = &'a str>) -> String {
+pub fn unknown_name_message<'a>(
+    noun: &str,
+    text: &str,
+    known: impl Iterator<Item = &'a str>,
+) -> String {
     let known: Vec<&str> = known.collect();
-    let near = nearest(text, &known);
+    let near = similar_names(text, &known);
     if near.is_empty() {
         format!(
             "unknown {noun} `{text}`: expected one of {}",
@@ -409,9 +419,10 @@ pub fn unknown<'a>(noun: &str, text: &str, known: impl Iterator<Item = &'a str>)
     }
 }
 
-/// The words of a list that are near enough to be what was meant, nearest first, at most three.
+/// Returns up to three names from `known` that resemble `text`, ordered by decreasing Jaro-Winkler
+/// similarity.
 #[must_use]
-pub fn nearest<'a>(text: &str, known: &[&'a str]) -> Vec<&'a str> {
+pub fn similar_names<'a>(text: &str, known: &[&'a str]) -> Vec<&'a str> {
     let mut scored: Vec<(f64, &str)> = known
         .iter()
         .map(|word| (strsim::jaro_winkler(text, word), *word))
@@ -430,7 +441,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unknown_words_name_the_nearest() {
+    fn unknown_keyword_suggests_similar_name() {
         let error = "partitions".parse::<Fault>().expect_err("unknown");
         assert_eq!(error, "unknown fault `partitions`: did you mean partition?");
         let error = "xyzzy".parse::<Topology>().expect_err("unknown");
@@ -441,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn concurrency_is_a_number_or_a_number_per_node() {
+    fn parses_total_and_per_node_concurrency() {
         assert_eq!("10".parse(), Ok(Concurrency::Total(10)));
         assert_eq!("2n".parse(), Ok(Concurrency::PerNode(2)));
         assert!("0".parse::<Concurrency>().is_err());
@@ -453,14 +464,14 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_a_number_or_a_word_is_read_as_both() {
+    fn deserializes_from_number_or_string() {
         let read = |text| toml::from_str::<RunOptions>(text);
         let numbers = read("concurrency = 10\navailability = 0.5").expect("options");
-        let words = read("concurrency = '10'\navailability = '0.5'").expect("options");
-        assert_eq!(numbers, words);
-        let written = serde_json::to_string(&numbers).expect("json");
+        let strings = read("concurrency = '10'\navailability = '0.5'").expect("options");
+        assert_eq!(numbers, strings);
+        let serialized = serde_json::to_string(&numbers).expect("json");
         assert_eq!(
-            serde_json::from_str::<RunOptions>(&written).expect("options"),
+            serde_json::from_str::<RunOptions>(&serialized).expect("options"),
             numbers
         );
         assert!(read("concurrency = 1.5").is_err());

@@ -1,29 +1,29 @@
-//! What a node can do wrong on the wire, as data: the registry behind the `protocol`, `crash` and
-//! `progress` checks and their documentation.
+//! The registry of problems that a node can cause, used by the `protocol`, `crash` and `progress`
+//! checks and their documentation.
 
 use serde::{Serialize, Serializer};
 
-/// Which check judges a problem.
+/// The category of a problem, which determines the check that reports it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Judge {
+pub enum ProblemCategory {
     /// A violation of the wire protocol.
     Protocol,
-    /// The node ended by itself or could not be started.
+    /// The node exited unexpectedly or could not be started.
     Crash,
-    /// The node does not answer.
+    /// The node does not respond.
     Progress,
-    /// Worth saying, but no violation.
+    /// A warning that does not fail any check.
     Note,
 }
 
-/// One kind of problem.
+/// The name, category and documentation of a kind of problem.
 #[derive(Debug, Clone, Copy)]
 pub struct ProblemDef {
-    /// Its name, which is also the anomaly's type.
+    /// The problem's name, which is also the anomaly type.
     pub name: &'static str,
-    /// Who judges it.
-    pub judge: Judge,
-    /// What it means.
+    /// The category, which determines the check that reports the problem.
+    pub category: ProblemCategory,
+    /// A description of the problem.
     pub doc: &'static str,
     /// How to fix it. This text is recorded in journals, so changing it changes journal hashes.
     /// Pass it through `display_text` before showing it.
@@ -39,15 +39,15 @@ macro_rules! problems {
         }
 
         impl Problem {
-            /// All kinds.
+            /// All kinds of problem.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
-            /// What is known about this kind.
+            /// Returns the definition of this kind of problem.
             #[must_use]
             pub fn def(self) -> &'static ProblemDef {
                 match self {
                     $(Self::$variant => &ProblemDef {
-                        name: $name, judge: Judge::$judge, doc: $doc, hint: $hint,
+                        name: $name, category: ProblemCategory::$judge, doc: $doc, hint: $hint,
                     },)+
                 }
             }
@@ -68,7 +68,7 @@ problems! {
     LineTooLong = "line-too-long", Protocol,
         "A line on stdout exceeded the length limit and was dropped.",
         "Send what changed instead of everything, or split it over several messages.";
-    HalfLine = "half-line", Protocol,
+    PartialLine = "half-line", Protocol,
         "The node exited in the middle of writing a line.",
         "Write each message with its newline in one go, and flush before exiting.";
     UnknownSource = "unknown-source", Protocol,
@@ -90,7 +90,7 @@ problems! {
     BadInReplyTo = "bad-in-reply-to", Protocol,
         "A response's `in_reply_to` field is not a number.",
         "in_reply_to is the request's msg_id as a number: 3, not \"3\".";
-    ReplyToNobody = "reply-to-nobody", Protocol,
+    UnsolicitedReply = "reply-to-nobody", Protocol,
         "A client received a response to a request that it never sent.",
         "in_reply_to must be the msg_id of the request that is answered, and dest its src.";
     MalformedReply = "malformed-reply", Protocol,
@@ -101,14 +101,14 @@ problems! {
          thousands of messages per second and thousands per operation). In virtual time, a message \
          storm stops the run.",
         "The usual cause: what comes in is sent on to everybody, also what was seen already. Remember what you have seen, send on only what is new, and do not answer an answer.";
-    NeedlessMessages = "needless-messages", Note,
+    ExcessMessages = "needless-messages", Note,
         "The nodes continuously send far more messages than the operations require. The extra \
          traffic is not a failure, but it would not scale to a large cluster.",
         "Send on only what is new, and let some time pass before a message that answers an answer.";
     LateReply = "late-reply", Note,
         "A response arrived after the client had timed out.",
         "";
-    SecondReply = "second-reply", Note,
+    DuplicateReply = "second-reply", Note,
         "A request received more than one response.",
         "";
     NullForList = "null-for-list", Note,
@@ -119,7 +119,7 @@ problems! {
         "A response contains a floating-point number where an integer is expected (`3.0` instead \
          of `3`). Splitbrain treats `3.0` as `3`, but Maelstrom and stricter clients reject it.",
         "Keep whole numbers in a type for whole numbers, not in a double.";
-    LeftOutField = "left-out-field", Note,
+    OmittedField = "left-out-field", Note,
         "A response omits a list, number or boolean field. Splitbrain treats the missing field as \
          `[]`, `0` or `false`, but Maelstrom and stricter clients reject the response.",
         "Write the field also when it is empty: in Go, without omitempty.";

@@ -1,9 +1,11 @@
 //! Independent random streams from one seed.
 //!
-//! Every consumer has a stream of its own, named by a label (`faults`, `process/3`,
-//! `link/n0>n1`), so that a draw added in one place moves nothing elsewhere. ChaCha8 is portable
-//! and stable; the sampling on top of it is written out here, because that of general libraries
-//! may change between versions and a seed must keep its meaning.
+//! Each consumer has its own stream, identified by a label such as `faults`, `process/3` or
+//! `link/n0>n1`. Sampling an extra value in one place therefore affects no other stream.
+//!
+//! The generator is ChaCha8, which is portable and stable. The sampling algorithms are implemented
+//! here because library implementations can change between versions, and a seed must always
+//! reproduce the same run.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,22 +14,22 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The one number that decides a run.
+/// The seed from which all randomness in a run is derived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Seed(pub u64);
 
 impl Seed {
-    /// The stream with this label.
+    /// Derives the random stream for `label`.
     #[must_use]
-    pub fn stream(self, label: &str) -> Stream {
+    pub fn stream(self, label: &str) -> RandomStream {
         let context = format!("splitbrain 1 {label}");
         let key = blake3::derive_key(&context, &self.0.to_le_bytes());
-        Stream {
+        RandomStream {
             rng: ChaCha8Rng::from_seed(key),
         }
     }
 
-    /// The seed of the n-th run of a series that begins with this one.
+    /// Returns the seed of run `n` in a series whose run 0 has this seed.
     #[must_use]
     pub fn nth(self, n: u64) -> Self {
         Self(self.0.wrapping_add(n))
@@ -40,20 +42,20 @@ impl fmt::Display for Seed {
     }
 }
 
-/// A text that is no seed.
+/// The error for a string that is not a valid seed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "invalid seed `{0}`: expected a decimal number, a hexadecimal number starting with 0x, or a \
      full 40-digit git hash"
 )]
-pub struct BadSeed(String);
+pub struct ParseSeedError(String);
 
 impl FromStr for Seed {
-    type Err = BadSeed;
+    type Err = ParseSeedError;
 
-    /// Reads a decimal number, `0x...`, or a git hash (40 hexadecimal digits, of which the first
-    /// 16 count).
-    fn from_str(text: &str) -> Result<Self, BadSeed> {
+    /// Parses a decimal number, a hexadecimal number starting with `0x`, or a 40-digit git hash.
+    /// Only the first 16 digits of a hash are used.
+    fn from_str(text: &str) -> Result<Self, ParseSeedError> {
         let hex = |digits: &str| u64::from_str_radix(digits, 16).ok();
         let is_hash = text.len() == 40 && text.bytes().all(|b| b.is_ascii_hexdigit());
         let number = match text.strip_prefix("0x") {
@@ -61,7 +63,9 @@ impl FromStr for Seed {
             None if is_hash => hex(&text[..16]),
             None => text.parse().ok(),
         };
-        number.map(Self).ok_or_else(|| BadSeed(text.to_owned()))
+        number
+            .map(Self)
+            .ok_or_else(|| ParseSeedError(text.to_owned()))
     }
 }
 
@@ -78,55 +82,55 @@ impl<'de> Deserialize<'de> for Seed {
     }
 }
 
-/// A labelled stream of random draws.
+/// A deterministic random number generator, derived from a seed and a label.
 #[derive(Debug, Clone)]
-pub struct Stream {
+pub struct RandomStream {
     rng: ChaCha8Rng,
 }
 
-impl Stream {
-    /// 64 random bits.
-    pub fn bits(&mut self) -> u64 {
+impl RandomStream {
+    /// Returns 64 random bits.
+    pub fn next_u64(&mut self) -> u64 {
         self.rng.next_u64()
     }
 
-    /// A number in `0..n`, each equally likely; 0 when `n` is 0.
+    /// Returns a uniformly distributed integer in `0..n`, or 0 if `n` is 0.
     pub fn below(&mut self, n: u64) -> u64 {
         // Lemire's multiplication without the rejection step: the bias is below n / 2^64.
-        ((u128::from(self.bits()) * u128::from(n)) >> 64) as u64
+        ((u128::from(self.next_u64()) * u128::from(n)) >> 64) as u64
     }
 
-    /// A number in `low..=high`.
+    /// Returns a uniformly distributed integer in `low..=high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low).saturating_add(1))
     }
 
-    /// True in `numerator` of `denominator` cases.
-    pub fn chance(&mut self, numerator: u64, denominator: u64) -> bool {
+    /// Returns `true` with probability `numerator / denominator`.
+    pub fn random_ratio(&mut self, numerator: u64, denominator: u64) -> bool {
         self.below(denominator) < numerator
     }
 
-    /// True with this probability.
-    pub fn probability(&mut self, p: f64) -> bool {
-        self.unit() < p
+    /// Returns `true` with probability `p`.
+    pub fn random_bool(&mut self, p: f64) -> bool {
+        self.next_f64() < p
     }
 
-    /// A number in `[0, 1)` with 53 random bits.
-    pub fn unit(&mut self) -> f64 {
-        (self.bits() >> 11) as f64 / (1u64 << 53) as f64
+    /// Returns a uniformly distributed number in `[0, 1)` with 53 random bits.
+    pub fn next_f64(&mut self) -> f64 {
+        (self.next_u64() >> 11) as f64 / (1u64 << 53) as f64
     }
 
-    /// An exponentially distributed number with this mean.
+    /// Returns an exponentially distributed number with the given mean.
     pub fn exponential(&mut self, mean: f64) -> f64 {
-        -mean * (1.0 - self.unit()).ln()
+        -mean * (1.0 - self.next_f64()).ln()
     }
 
-    /// One of the items; `None` when there are none.
-    pub fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
+    /// Returns a random element, or `None` if `items` is empty.
+    pub fn choose<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         items.get(self.below(items.len() as u64) as usize)
     }
 
-    /// Brings the items into a random order (Fisher and Yates).
+    /// Shuffles `items` in place with the Fisher-Yates algorithm.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for i in (1..items.len()).rev() {
             items.swap(i, self.below(i as u64 + 1) as usize);
@@ -138,26 +142,26 @@ impl Stream {
 mod tests {
     use super::*;
 
-    /// A seed must mean the same in every later version.
+    /// A seed must produce the same values in all future versions.
     #[test]
-    fn streams_are_what_they_always_were() {
+    fn stream_matches_golden_values() {
         let mut stream = Seed(42).stream("golden");
-        let drawn: Vec<u64> = (0..6).map(|_| stream.below(1000)).collect();
-        assert_eq!(drawn, GOLDEN);
+        let values: Vec<u64> = (0..6).map(|_| stream.below(1000)).collect();
+        assert_eq!(values, GOLDEN);
     }
 
     const GOLDEN: [u64; 6] = [57, 124, 584, 817, 61, 598];
 
     #[test]
     fn labels_and_seeds_separate_streams() {
-        let first = |seed: u64, label: &str| Seed(seed).stream(label).bits();
+        let first = |seed: u64, label: &str| Seed(seed).stream(label).next_u64();
         assert_ne!(first(1, "a"), first(1, "b"));
         assert_ne!(first(1, "a"), first(2, "a"));
         assert_eq!(first(1, "a"), first(1, "a"));
     }
 
     #[test]
-    fn seeds_are_read_in_three_spellings() {
+    fn parses_decimal_hex_and_git_hash() {
         assert_eq!("42".parse(), Ok(Seed(42)));
         assert_eq!("0x2a".parse(), Ok(Seed(42)));
         let hash = "00000000000000ff00000000000000000000dead";
@@ -167,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn draws_stay_in_range_and_reach_all_of_it() {
+    fn between_is_uniform_over_range() {
         let mut stream = Seed(7).stream("range");
         let mut seen = [0u32; 5];
         for _ in 0..1000 {

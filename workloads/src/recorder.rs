@@ -1,23 +1,23 @@
-//! Numbers the events of a history and the processes of its clients.
+//! Assigns event indices and process IDs in a history.
 
 use checker::EventKind;
 use checker::run::{Completion, Invocation, Operation};
 
-use crate::generator::Answer;
+use crate::generator::OpOutcome;
 
-/// Gives operations their places in a history.
+/// Assigns history indices and process IDs to client operations.
 ///
-/// A client has one pending operation at a time. After an indeterminate one it continues as another
-/// process, because that operation may still take effect.
+/// A client has at most one pending operation. After an indeterminate operation, the client
+/// continues as a new process, because that operation may still take effect.
 #[derive(Debug)]
 pub struct OpRecorder {
     next_index: u64,
-    /// By client: its current process.
+    /// The current process ID of each client.
     processes: Vec<u64>,
 }
 
 impl OpRecorder {
-    /// For this number of clients.
+    /// Creates a recorder for the given number of clients.
     #[must_use]
     pub fn new(clients: usize) -> Self {
         Self {
@@ -26,33 +26,36 @@ impl OpRecorder {
         }
     }
 
-    /// A client invokes an operation: returns the index of this event, and the client's process.
+    /// Records an invocation by `client`. Returns the event's index and the client's process ID.
     pub fn invoke(&mut self, client: usize) -> (u64, u64) {
-        (self.index(), self.processes[client])
+        (self.allocate_index(), self.processes[client])
     }
 
-    /// The operation of a client completes.
+    /// Records the completion of a client's operation and returns the full operation.
     pub fn complete(
         &mut self,
         client: usize,
         invocation: Invocation,
-        answer: Answer,
+        outcome: OpOutcome,
         message: Option<u64>,
         time_ns: u64,
     ) -> Operation {
-        let kind = answer.kind();
+        let kind = outcome.kind();
         if kind == EventKind::Info {
             self.processes[client] += self.processes.len() as u64;
         }
-        let (value, error) = match answer {
-            Answer::Ok(value) => (value, None),
-            Answer::Fail(error) | Answer::Info(error) => (invocation.value.clone(), Some(error)),
-            Answer::Malformed(expected) => {
-                (invocation.value.clone(), Some(Answer::malformed(&expected)))
+        let (value, error) = match outcome {
+            OpOutcome::Ok(value) => (value, None),
+            OpOutcome::Fail(error) | OpOutcome::Info(error) => {
+                (invocation.value.clone(), Some(error))
             }
+            OpOutcome::Malformed(expected) => (
+                invocation.value.clone(),
+                Some(OpOutcome::malformed_error(&expected)),
+            ),
         };
         let completion = Completion {
-            index: self.index(),
+            index: self.allocate_index(),
             time_ns,
             kind,
             value,
@@ -65,7 +68,7 @@ impl OpRecorder {
         }
     }
 
-    fn index(&mut self) -> u64 {
+    fn allocate_index(&mut self) -> u64 {
         self.next_index += 1;
         self.next_index - 1
     }

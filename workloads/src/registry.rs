@@ -1,15 +1,15 @@
-//! The workloads that ship with Splitbrain, and those of files that were read.
+//! The built-in workloads, and a cache of the workloads loaded from files.
 
 use std::sync::{Mutex, PoisonError};
 
-use crate::options::{RunOptions, unknown};
+use crate::options::{RunOptions, unknown_name_message};
 use crate::toml_file::FileErrors;
 use crate::workload::Workload;
 use crate::workload_file;
 
 macro_rules! files {
     ($($name:literal,)+) => {
-        /// Names and texts, in the order in which they are listed.
+        /// The name and file contents of each built-in workload, in display order.
         const FILES: &[(&str, &str)] = &[$(
             ($name, include_str!(concat!("../files/", $name, ".toml"))),
         )+];
@@ -48,65 +48,68 @@ files! {
     "rate-limiter",
 }
 
-/// The names of all workloads that ship with Splitbrain.
+/// Returns the names of all built-in workloads.
 pub fn workload_names() -> impl Iterator<Item = &'static str> + Clone {
     FILES.iter().map(|(name, _)| *name)
 }
 
-/// All workloads that ship with Splitbrain.
+/// Returns all built-in workloads.
 pub fn built_in_workloads() -> impl Iterator<Item = &'static Workload> {
-    // A test keeps their files free of mistakes.
+    // A test ensures that the built-in files are valid, so nothing is filtered out.
     workload_names().filter_map(|name| workload_by_name(name).ok())
 }
 
-/// The workload of this name.
+/// Returns the built-in workload called `name`.
 ///
 /// # Errors
-/// A sentence that names the nearest workloads.
+///
+/// Returns a message that suggests similar names if there is no such workload.
 pub fn workload_by_name(name: &str) -> Result<&'static Workload, String> {
     match FILES.iter().find(|(other, _)| *other == name) {
         Some((_, text)) => load_workload(name, text).map_err(|errors| errors.to_string()),
-        None => Err(unknown("workload", name, workload_names())),
+        None => Err(unknown_name_message("workload", name, workload_names())),
     }
 }
 
-/// The workload of a run.
+/// Returns the workload that `options` selects, either built in or from a file.
 ///
 /// # Errors
-/// That there is none of its name, or what is wrong with its file.
-pub fn workload_of(options: &RunOptions) -> Result<&'static Workload, String> {
+///
+/// Fails if the name is unknown or the file is invalid.
+pub fn resolve_workload(options: &RunOptions) -> Result<&'static Workload, String> {
     match &options.workload_text {
         Some(text) => load_workload(&options.workload, text).map_err(|errors| errors.to_string()),
         None => workload_by_name(&options.workload),
     }
 }
 
-/// The workload in a file with this path and text. It is read once, and lives as long as the
-/// process.
+/// Parses the workload file at `path`, whose contents are `text`. The result is cached for the life
+/// of the process.
 ///
 /// # Errors
-/// Everything that is wrong with the file, in the order of its lines.
+///
+/// Returns all errors in the file, in line order.
 pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileErrors> {
-    static READ: Mutex<Vec<&'static Workload>> = Mutex::new(Vec::new());
-    let read = || READ.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(known) = read()
+    static CACHE: Mutex<Vec<&'static Workload>> = Mutex::new(Vec::new());
+    let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(cached) = cache()
         .iter()
         .find(|w| w.options.workload == path && w.text == text)
     {
-        return Ok(known);
+        return Ok(cached);
     }
     let name = path
         .rsplit('/')
         .next()
         .unwrap_or(path)
         .trim_end_matches(".toml");
-    let mut workload = workload_file::read(name, text, &workload_by_name)?;
+    let mut workload = workload_file::parse(name, text, &workload_by_name)?;
     workload.base = workload
         .base
         .or(workload_names().find(|name| *name == path));
     workload.options.workload = path.to_owned();
     workload.options.workload_text = (!FILES.contains(&(path, text))).then(|| text.into());
     let workload = &*Box::leak(Box::new(workload));
-    read().push(workload);
+    cache().push(workload);
     Ok(workload)
 }

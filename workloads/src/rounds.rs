@@ -1,58 +1,61 @@
-//! The operations of a final pass, phase by phase.
+//! Schedules the operations of a final pass in phases.
 
 use std::collections::VecDeque;
 
-/// By client: its operations in one phase.
+/// The operations of one phase, with one queue per client.
 pub(crate) type ClientQueues<T> = Vec<VecDeque<T>>;
 
-/// The progress of a final pass. A pass consists of phases. In a phase every client takes one
-/// operation of its queue in each round, and the next phase begins when all queues are empty.
+/// Schedules the operations of a final pass, which consists of phases.
+///
+/// In each round, every client takes one operation from its queue. The next phase starts when all
+/// queues are empty.
 #[derive(Debug)]
-pub(crate) struct Rounds<T> {
-    at: Option<(u32, u32)>,
+pub(crate) struct RoundScheduler<T> {
+    /// The current pass and round.
+    current: Option<(u32, u32)>,
     phase: u32,
     queues: ClientQueues<T>,
-    over: bool,
+    is_finished: bool,
 }
 
-impl<T> Default for Rounds<T> {
+impl<T> Default for RoundScheduler<T> {
     fn default() -> Self {
         Self {
-            at: None,
+            current: None,
             phase: 0,
             queues: ClientQueues::new(),
-            over: false,
+            is_finished: false,
         }
     }
 }
 
-impl<T> Rounds<T> {
-    /// The operation of a client in a round of a pass. `phases` gives the queues of a phase,
-    /// counted from 0 in each pass, or `None` after the last one.
-    pub(crate) fn next(
+impl<T> RoundScheduler<T> {
+    /// Returns the operation of client `slot` in the given pass and round. `phases` maps a phase
+    /// number, which starts at 0 in each pass, to its queues, or to `None` after the last phase.
+    pub(crate) fn next_op(
         &mut self,
         (pass, round): (u32, u32),
         slot: usize,
         phases: impl FnMut(u32) -> Option<ClientQueues<T>>,
     ) -> Option<T> {
-        if self.at != Some((pass, round)) {
-            if self.at.is_none_or(|(before, _)| before != pass) {
+        if self.current != Some((pass, round)) {
+            if self.current.is_none_or(|(before, _)| before != pass) {
                 self.phase = 0;
                 self.queues = ClientQueues::new();
-                self.over = false;
+                self.is_finished = false;
             }
-            self.at = Some((pass, round));
-            self.next_phase(phases);
+            self.current = Some((pass, round));
+            self.advance_phase(phases);
         }
         self.queues.get_mut(slot)?.pop_front()
     }
 
-    /// Goes on to the next phase that has operations, if this one is over.
-    fn next_phase(&mut self, mut phases: impl FnMut(u32) -> Option<ClientQueues<T>>) {
-        while !self.over && self.queues.iter().all(VecDeque::is_empty) {
+    /// Advances to the next non-empty phase if the current one is finished.
+    fn advance_phase(&mut self, mut phases: impl FnMut(u32) -> Option<ClientQueues<T>>) {
+        while !self.is_finished && self.queues.iter().all(VecDeque::is_empty) {
             match phases(self.phase) {
                 Some(queues) => self.queues = queues,
-                None => self.over = true,
+                None => self.is_finished = true,
             }
             self.phase += 1;
         }
@@ -63,14 +66,14 @@ impl<T> Rounds<T> {
 mod tests {
     use super::*;
 
-    fn queues(of: &[&[u32]]) -> ClientQueues<u32> {
-        of.iter()
+    fn queues(ops: &[&[u32]]) -> ClientQueues<u32> {
+        ops.iter()
             .map(|queue| queue.iter().copied().collect())
             .collect()
     }
 
     #[test]
-    fn a_phase_begins_when_all_have_finished_the_one_before() {
+    fn phase_starts_after_all_clients_finish_previous() {
         let phases = |phase: u32| match phase {
             0 => Some(queues(&[&[1, 2], &[3]])),
             1 => Some(queues(&[&[], &[]])),
@@ -78,11 +81,11 @@ mod tests {
             _ => None,
         };
         for pass in 0..2 {
-            let mut rounds = Rounds::default();
+            let mut rounds = RoundScheduler::default();
             let mut taken = Vec::new();
             for round in 0..4 {
                 let row: Vec<_> = (0..2)
-                    .map(|slot| rounds.next((pass, round), slot, phases))
+                    .map(|slot| rounds.next_op((pass, round), slot, phases))
                     .collect();
                 taken.push(row);
             }

@@ -1,21 +1,22 @@
-//! Who is whose neighbour, for each topology.
+//! Computes the neighbours of each node in a topology.
 
 use crate::options::Topology;
 
 impl Topology {
-    /// The neighbours of each of `n` nodes, by index and ascending. Neighbours are mutual.
+    /// Returns the adjacency lists of `n` nodes, each in ascending order. The relation is
+    /// symmetric. Takes O(n²) time.
     #[must_use]
     pub fn neighbours(self, n: usize) -> Vec<Vec<usize>> {
         let are_linked: Box<dyn Fn(usize, usize) -> bool> = match self {
             Self::Total => Box::new(|_, _| true),
             Self::Line => Box::new(|a, b| a + 1 == b),
             Self::Grid => {
-                let side = side_of(n);
+                let side = grid_side(n);
                 Box::new(move |a, b| a + side == b || (a + 1 == b && b % side != 0))
             }
-            Self::Tree | Self::Tree2 => is_parent(2),
-            Self::Tree3 => is_parent(3),
-            Self::Tree4 => is_parent(4),
+            Self::Tree | Self::Tree2 => parent_predicate(2),
+            Self::Tree3 => parent_predicate(3),
+            Self::Tree4 => parent_predicate(4),
         };
         let neighbours_of = |node: usize| {
             (0..n)
@@ -27,13 +28,14 @@ impl Topology {
     }
 }
 
-/// The side of the smallest square with room for `n` nodes.
-fn side_of(n: usize) -> usize {
+/// Returns the side length of the smallest square grid that holds `n` nodes.
+fn grid_side(n: usize) -> usize {
     (1..).find(|side| side * side >= n).unwrap_or(1)
 }
 
-/// Whether the first of two nodes is the parent of the second in a tree filled level by level.
-fn is_parent(children: usize) -> Box<dyn Fn(usize, usize) -> bool> {
+/// Returns a predicate for whether node `a` is the parent of node `b` in a complete tree with this
+/// many children per node.
+fn parent_predicate(children: usize) -> Box<dyn Fn(usize, usize) -> bool> {
     Box::new(move |a, b| (b - 1) / children == a)
 }
 
@@ -42,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_grid_of_five_lacks_its_corner() {
+    fn grid_with_partial_last_row() {
         // 0 1 2
         // 3 4
         let expected = [vec![1, 3], vec![0, 2, 4], vec![1], vec![0, 4], vec![1, 3]];
@@ -50,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_and_a_tree() {
+    fn line_and_tree_neighbours() {
         assert_eq!(Topology::Line.neighbours(3), [vec![1], vec![0, 2], vec![1]]);
         let tree = Topology::Tree3.neighbours(6);
         assert_eq!(tree[0], [1, 2, 3]);
@@ -59,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn every_topology_connects_all_nodes_and_is_mutual() {
+    fn every_topology_is_connected_and_symmetric() {
         for topology in Topology::ALL {
             for n in 1..30 {
                 let neighbours = topology.neighbours(n);
@@ -71,8 +73,9 @@ mod tests {
                     }
                 }
                 assert!(reached.iter().all(|r| *r), "{topology} {n}");
-                let mutual = |a: usize| neighbours[a].iter().all(|b| neighbours[*b].contains(&a));
-                assert!((0..n).all(mutual), "{topology} {n}");
+                let is_symmetric =
+                    |a: usize| neighbours[a].iter().all(|b| neighbours[*b].contains(&a));
+                assert!((0..n).all(is_symmetric), "{topology} {n}");
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The clients of transactions over lists and registers, as Elle generates them.
+//! Generates transactions over lists and registers, in the style of Elle.
 
 use std::collections::BTreeSet;
 
@@ -7,69 +7,70 @@ use checker::run::OpError;
 use protocol::{Reply, Request};
 use serde_json::{Value, json};
 
-use crate::generator::{ClientView, Generator, NewGenerator, Op, Setup};
+use crate::generator::{ClientContext, GeneratedOp, Generator, GeneratorFactory, RunSetup};
 use crate::key_pool::KeyPool;
-use crate::random::Stream;
-use crate::values::Values;
+use crate::random::RandomStream;
+use crate::values::ValueGenerator;
 
-/// The clients of a model, if it is one of transactions.
-pub(crate) fn clients_of(model: ModelKind) -> Option<NewGenerator> {
+/// Returns the generator constructor for a transactional model, or `None` for other models.
+pub(crate) fn generator_for(model: ModelKind) -> Option<GeneratorFactory> {
     match model {
-        ModelKind::ListAppend => Some(|setup| Box::new(Clients::new("append", setup))),
-        ModelKind::RwRegister => Some(|setup| Box::new(Clients::new("w", setup))),
+        ModelKind::ListAppend => Some(|setup| Box::new(TxnGenerator::new("append", setup))),
+        ModelKind::RwRegister => Some(|setup| Box::new(TxnGenerator::new("w", setup))),
         _ => None,
     }
 }
 
-/// Transactions of any length up to the maximum, in which reads and writes are equally likely. In
-/// the end every key that was written is read at every node.
-struct Clients {
-    /// The function of micro-operations that write.
-    write: &'static str,
+/// Generates transactions of random length up to the maximum, with reads and writes equally likely.
+/// The final phase reads every written key at every node.
+struct TxnGenerator {
+    /// The function name of write micro-operations: `append` or `w`.
+    write_function: &'static str,
     max_length: u32,
     pool: KeyPool,
-    values: Values,
-    written: BTreeSet<u64>,
-    /// Number of clients that read in the final phase, and their progress once it has begun.
+    values: ValueGenerator,
+    written_keys: BTreeSet<u64>,
+    /// The number of clients that read in the final phase.
     reader_count: usize,
+    /// The progress of each of those clients. Empty until the final phase starts.
     readers: Vec<FinalReader>,
 }
 
 #[derive(Debug, Clone)]
 struct FinalReader {
-    /// The keys that it has yet to read, the next one last.
+    /// The keys that remain to be read, in reverse order.
     unread: Vec<u64>,
-    /// Whether its node was silent or unavailable in this pass.
+    /// Whether the node timed out or was unavailable in this pass.
     is_waiting: bool,
 }
 
-impl Clients {
-    fn new(write: &'static str, setup: &Setup<'_>) -> Self {
+impl TxnGenerator {
+    fn new(write_function: &'static str, setup: &RunSetup<'_>) -> Self {
         Self {
-            write,
+            write_function,
             max_length: setup.options.max_txn_length,
             pool: KeyPool::new(setup.options),
-            values: Values::new(setup.options.client_count()),
-            written: BTreeSet::new(),
-            reader_count: setup.readers(),
+            values: ValueGenerator::new(setup.options.client_count()),
+            written_keys: BTreeSet::new(),
+            reader_count: setup.reader_count(),
             readers: Vec::new(),
         }
     }
 
-    /// A final read is over, and is not made again.
-    fn settle(&mut self, process: ClientView) {
+    /// Marks the keys of the client's current final read as done, so that they are not read again.
+    fn finish_final_read(&mut self, process: ClientContext) {
         if let Some(FinalReader { unread, .. }) = self.readers.get_mut(process.slot) {
             unread.truncate(unread.len().saturating_sub(self.max_length as usize));
         }
     }
 }
 
-fn read(key: u64) -> Value {
+fn read_micro_op(key: u64) -> Value {
     json!(["r", key, null])
 }
 
-fn txn(micro_ops: Vec<Value>) -> Op {
-    Op {
+fn txn_op(micro_ops: Vec<Value>) -> GeneratedOp {
+    GeneratedOp {
         f: "txn",
         key: None,
         request: Request::new("txn").with("txn", micro_ops.clone()),
@@ -79,25 +80,34 @@ fn txn(micro_ops: Vec<Value>) -> Op {
     }
 }
 
-impl Generator for Clients {
-    fn next(&mut self, process: ClientView, random: &mut Stream) -> Option<Op> {
+impl Generator for TxnGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let length = random.between(1, self.max_length.into());
         let micro_op = |_| {
-            if random.chance(1, 2) {
-                return read(self.pool.read(random));
+            if random.random_ratio(1, 2) {
+                return read_micro_op(self.pool.sample_read_key(random));
             }
-            let key = self.pool.write(random);
-            self.written.insert(key);
-            // Maelstrom never writes 0, and some programs take it for "no value".
-            json!([self.write, key, self.values.number(process.slot) + 1])
+            let key = self.pool.sample_write_key(random);
+            self.written_keys.insert(key);
+            // Maelstrom never writes 0, and some programs treat it as "no value".
+            json!([
+                self.write_function,
+                key,
+                self.values.next_number(process.slot) + 1
+            ])
         };
-        Some(txn((0..length).map(micro_op).collect()))
+        Some(txn_op((0..length).map(micro_op).collect()))
     }
 
-    fn final_read(&mut self, _pass: u32, round: u32, process: ClientView) -> Option<Op> {
+    fn next_final_op(
+        &mut self,
+        _pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
         if self.readers.is_empty() {
             let reader = FinalReader {
-                unread: self.written.iter().rev().copied().collect(),
+                unread: self.written_keys.iter().rev().copied().collect(),
                 is_waiting: false,
             };
             self.readers = vec![reader; self.reader_count];
@@ -106,21 +116,26 @@ impl Generator for Clients {
         reader.is_waiting &= round > 0;
         let keys = reader.unread.iter().rev().take(self.max_length as usize);
         let has_work = !reader.is_waiting && !reader.unread.is_empty();
-        has_work.then(|| txn(keys.copied().map(read).collect()))
+        has_work.then(|| txn_op(keys.copied().map(read_micro_op).collect()))
     }
 
-    fn value(&mut self, process: ClientView, _op: &Op, reply: &Reply) -> Result<Value, String> {
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        _op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
         let is_triple = |one: &Value| one.as_array().is_some_and(|parts| parts.len() == 3);
         let micro_ops = reply.get("txn").and_then(Value::as_array);
         let micro_ops = micro_ops.filter(|all| all.iter().all(is_triple));
         let micro_ops = micro_ops.ok_or("in `txn` a list of [function, key, value]")?;
-        self.settle(process);
+        self.finish_final_read(process);
         Ok(micro_ops.clone().into())
     }
 
-    fn failed(&mut self, process: ClientView, _op: &Op, error: &OpError) {
+    fn on_op_error(&mut self, process: ClientContext, _op: &GeneratedOp, error: &OpError) {
         if error.code.is_some() && !error.is_temporary() {
-            self.settle(process);
+            self.finish_final_read(process);
         } else if let Some(reader) = self.readers.get_mut(process.slot) {
             reader.is_waiting = true;
         }

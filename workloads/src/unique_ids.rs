@@ -1,38 +1,39 @@
-//! `unique-ids`: nodes give out ids that never repeat, also after a crash and during a partition.
+//! The `unique-ids` workload: nodes must generate IDs that never repeat, even across crashes and
+//! partitions.
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::Hasher;
 
-use checker::canonical;
-use checker::run::{Anomaly, CheckResult, Findings, Operation};
+use checker::canonical_json;
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Operation};
 use rustc_hash::FxHashMap;
 
-use crate::monitor::{Monitor, NewMonitor};
+use crate::monitor::{Monitor, MonitorFactory};
 
-/// Its monitors, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, NewMonitor)] =
-    &[("unique-ids", |_| Box::<UniqueMonitor>::default())];
+/// The monitors of this workload, by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] =
+    &[("unique-ids", |_| Box::<UniqueIdsMonitor>::default())];
 
-/// No two acknowledged operations return the same value. Numbers are compared by value.
+/// Checks that no two acknowledged operations return the same ID. Numbers are compared by value.
 #[derive(Debug, Default)]
-struct UniqueMonitor {
-    first_of: FxHashMap<u128, First>,
+struct UniqueIdsMonitor {
+    first_seen: FxHashMap<u128, FirstOccurrence>,
     nodes: Vec<String>,
     acknowledged: u64,
-    duplicates: Findings,
+    duplicates: AnomalyCollector,
 }
 
-/// The first operation that returned a value; kept small, because there is one for every value.
+/// The first operation that returned an ID. One is stored per ID, so it must stay small.
 #[derive(Debug, Clone, Copy)]
-struct First {
+struct FirstOccurrence {
     op: u64,
     node: u32,
 }
 
-impl UniqueMonitor {
+impl UniqueIdsMonitor {
     const NAME: &str = "unique-ids";
 
-    fn node_number(&mut self, node: &str) -> u32 {
+    fn intern_node(&mut self, node: &str) -> u32 {
         let known = self.nodes.iter().position(|known| known == node);
         let number = known.unwrap_or_else(|| {
             self.nodes.push(node.to_owned());
@@ -41,9 +42,9 @@ impl UniqueMonitor {
         number as u32
     }
 
-    fn duplicate(&mut self, op: &Operation, first: First) {
+    fn report_duplicate(&mut self, op: &Operation, first: FirstOccurrence) {
         let first_node = &self.nodes[first.node as usize];
-        self.duplicates.add(|| {
+        self.duplicates.push_with(|| {
             let (node, value) = (&op.invocation.node, &op.completion.value);
             let summary = format!(
                 "Duplicate ID: op {} on {first_node} and op {} on {node} both returned {value}.",
@@ -58,7 +59,7 @@ impl UniqueMonitor {
     }
 }
 
-impl Monitor for UniqueMonitor {
+impl Monitor for UniqueIdsMonitor {
     fn name(&self) -> &'static str {
         Self::NAME
     }
@@ -68,13 +69,13 @@ impl Monitor for UniqueMonitor {
             return;
         }
         self.acknowledged += 1;
-        let key = fingerprint(&canonical(&op.completion.value));
-        let node = self.node_number(&op.invocation.node);
-        match self.first_of.get(&key).copied() {
-            Some(first) => self.duplicate(op, first),
+        let key = fingerprint(&canonical_json(&op.completion.value));
+        let node = self.intern_node(&op.invocation.node);
+        match self.first_seen.get(&key).copied() {
+            Some(first) => self.report_duplicate(op, first),
             None => {
                 let op = op.invocation.index;
-                self.first_of.insert(key, First { op, node });
+                self.first_seen.insert(key, FirstOccurrence { op, node });
             }
         }
     }
@@ -85,18 +86,18 @@ impl Monitor for UniqueMonitor {
 
     fn finish(&mut self) -> CheckResult {
         let duplicates = self.duplicates.count();
-        let otherwise = format!("Every ID was unique ({} checked).", self.acknowledged);
+        let pass_summary = format!("Every ID was unique ({} checked).", self.acknowledged);
         std::mem::take(&mut self.duplicates)
-            .into_result(Self::NAME, &otherwise)
-            .if_tested(self.acknowledged, "no ID was returned")
-            .with_figure("acknowledged", self.acknowledged)
-            .with_figure("duplicates", duplicates)
+            .into_result(Self::NAME, &pass_summary)
+            .require_coverage(self.acknowledged, "no ID was returned")
+            .with_stat("acknowledged", self.acknowledged)
+            .with_stat("duplicates", duplicates)
     }
 }
 
-/// A hash of 128 bits instead of the text, because there may be a million long ones. Two runs of
-/// the standard hasher with different prefixes: a collision among a million texts has a probability
-/// below 2^-88.
+/// Returns a 128-bit hash of `text`, which saves memory when there are millions of long IDs.
+/// Combines two runs of the standard hasher with different prefixes. The probability of a collision
+/// among a million IDs is below 2^-88.
 fn fingerprint(text: &str) -> u128 {
     let half = |prefix: u8| {
         let mut hasher = DefaultHasher::new();
@@ -110,29 +111,30 @@ fn fingerprint(text: &str) -> u128 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::monitor::judge_by;
-    use checker::run::test_history::{Step, TestHistory};
+    use crate::monitor::run_monitor;
+    use checker::run::test_history::{TestEvent, TestHistory};
     use serde_json::Value;
 
-    fn judge(answers: &[(&str, &str)]) -> CheckResult {
+    fn check_responses(responses: &[(&str, &str)]) -> CheckResult {
         let mut history = TestHistory::new();
-        for (node, answer) in answers {
-            let answer: Value = serde_json::from_str(answer).expect("json");
-            history.ok(node, "generate", (), answer);
+        for (node, response) in responses {
+            let response: Value =
+                serde_json::from_str(response).expect("the response is valid JSON");
+            history.ok(node, "generate", (), response);
         }
-        judge_by(&mut UniqueMonitor::default(), history)
+        run_monitor(&mut UniqueIdsMonitor::default(), history)
     }
 
     #[test]
     fn different_values_of_any_type_pass() {
-        let answers = [("n0", "1"), ("n1", "\"1\""), ("n0", "[1]"), ("n1", "1.5")];
-        let result = judge(&answers);
+        let responses = [("n0", "1"), ("n1", "\"1\""), ("n0", "[1]"), ("n1", "1.5")];
+        let result = check_responses(&responses);
         assert_eq!(result.summary, "Every ID was unique (4 checked).");
     }
 
     #[test]
-    fn the_same_value_twice_names_both() {
-        let result = judge(&[("n0", "7"), ("n1", "8"), ("n2", "7.0"), ("n0", "7")]);
+    fn duplicate_reports_both_operations() {
+        let result = check_responses(&[("n0", "7"), ("n1", "8"), ("n2", "7.0"), ("n0", "7")]);
         assert_eq!(result.anomalies.len(), 2);
         assert_eq!(result.anomalies[0].kind, "duplicate-id");
         assert_eq!(result.anomalies[0].ops, [0, 4]);
@@ -145,26 +147,26 @@ mod tests {
     }
 
     #[test]
-    fn who_had_returned_it_first_is_told() {
-        let result = judge(&[("n0", "1"), ("n1", "2"), ("n2", "3"), ("n1", "3")]);
+    fn duplicate_names_original_node_first() {
+        let result = check_responses(&[("n0", "1"), ("n1", "2"), ("n2", "3"), ("n1", "3")]);
         assert_eq!(result.anomalies[0].nodes, ["n2", "n1"]);
         assert_eq!(result.anomalies[0].messages, [6, 7]);
     }
 
     #[test]
-    fn a_duplicate_is_certain_at_once() {
-        let mut check = UniqueMonitor::default();
+    fn duplicate_is_detected_immediately() {
+        let mut check = UniqueIdsMonitor::default();
         assert_eq!((check.name(), check.is_violated()), ("unique-ids", false));
         let mut history = TestHistory::new();
         history.ok("n0", "generate", (), 1);
         history.ok("n0", "generate", (), 1);
-        assert!(!judge_by(&mut check, history).anomalies.is_empty());
-        let mut check = UniqueMonitor::default();
+        assert!(!run_monitor(&mut check, history).anomalies.is_empty());
+        let mut check = UniqueIdsMonitor::default();
         for (n, is_violated) in [(1, false), (2, false), (1, true)] {
             let mut history = TestHistory::new();
             history.ok("n0", "generate", (), n);
-            for step in history.into_steps() {
-                if let Step::Complete(op) = step {
+            for step in history.into_events() {
+                if let TestEvent::Complete(op) = step {
                     check.on_complete(&op);
                 }
             }
@@ -173,11 +175,11 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_acknowledged_does_not_count() {
+    fn ignores_unacknowledged_operations() {
         let mut history = TestHistory::new();
         history.ok("n0", "generate", (), 1);
         history.info("n0", "generate", 1);
-        let result = judge_by(&mut UniqueMonitor::default(), history);
+        let result = run_monitor(&mut UniqueIdsMonitor::default(), history);
         assert_eq!(result.figures["acknowledged"], 1);
         assert!(result.anomalies.is_empty());
     }

@@ -1,79 +1,81 @@
-//! What clients send, chosen so that it reveals mistakes.
+//! Generates the keys and values that clients send, chosen to expose common bugs.
 //!
-//! | values | reveal programs that |
+//! | values | expose programs that |
 //! |---|---|
-//! | numbers in no order, far apart | keep the greatest instead of the last, use them as indexes |
-//! | the same | rely on the order of a hash table, compare boxed integers by identity |
-//! | 0 and `""` | test `if value` |
-//! | digits only | turn text into numbers |
-//! | `ä`, `😀`, quotes, blanks | write JSON by hand, count bytes as letters, trim |
-//! | the keys `a` and `A`, `10` and `9` | fold case, sort numbers as text |
+//! | unordered, sparse numbers | keep the greatest value instead of the last, or use values as indices |
+//! | the same numbers | rely on hash table order, or compare boxed integers by identity |
+//! | 0 and `""` | test for truthiness with `if value` |
+//! | strings of digits | convert strings to numbers |
+//! | `ä`, `😀`, quotes, spaces | write JSON by hand, count bytes as characters, or trim strings |
+//! | the keys `a` and `A`, `10` and `9` | ignore case, or sort numbers as strings |
 //!
-//! Numbers stay below 2^31 for the first two thousand million, so that every language has a type
-//! for them, and are short enough to be read.
+//! The first two billion numbers are below 2^31, so they fit an integer type in every language and
+//! are short enough to read.
 
 use std::collections::BTreeSet;
 
-use crate::random::Stream;
+use crate::random::RandomStream;
 
-/// Numbers are mixed in blocks of 2^16.
-const BITS: u32 = 16;
-const MASK: u64 = (1 << BITS) - 1;
+/// Numbers are permuted within blocks of 2^16.
+const BLOCK_BITS: u32 = 16;
+const BLOCK_MASK: u64 = (1 << BLOCK_BITS) - 1;
 
-/// The n-th number: none comes twice, and the first is 0. Multiplying by odd numbers and folding
-/// the upper half onto the lower one can both be undone, so a block is only put in another order.
-/// (The factors and shifts are those of C. Wellons' hash prospector for 16 bits.)
-fn mixed(n: u64) -> u64 {
-    let mut low = n & MASK;
+/// Permutes the low 16 bits of `n`, and maps 0 to 0. Multiplication by an odd number and xorshift
+/// are both invertible, so the function is a bijection. The constants are those of Chris Wellons'
+/// 16-bit hash from hash-prospector.
+fn permute(n: u64) -> u64 {
+    let mut low = n & BLOCK_MASK;
     low ^= low >> 8;
-    low = (low * 0x88B5) & MASK;
+    low = (low * 0x88B5) & BLOCK_MASK;
     low ^= low >> 7;
-    low = (low * 0xDB2D) & MASK;
+    low = (low * 0xDB2D) & BLOCK_MASK;
     low ^= low >> 9;
-    n & !MASK | low
+    n & !BLOCK_MASK | low
 }
 
-/// Deals values to clients. None is dealt twice, and what a client gets does not depend on what
-/// others do.
+/// Generates unique values for clients. The sequence that a client gets does not depend on other
+/// clients.
 #[derive(Debug)]
-pub(crate) struct Values {
-    /// By client: how many it has got.
-    dealt: Vec<u64>,
-    /// The keys that had the empty text.
-    emptied: BTreeSet<String>,
+pub(crate) struct ValueGenerator {
+    /// The number of values generated for each client.
+    counts: Vec<u64>,
+    /// The keys for which the empty string has been generated.
+    keys_given_empty: BTreeSet<String>,
 }
 
-impl Values {
-    /// For this number of clients.
+impl ValueGenerator {
+    /// Creates a generator for this number of clients.
     pub(crate) fn new(clients: usize) -> Self {
         Self {
-            dealt: vec![0; clients],
-            emptied: BTreeSet::new(),
+            counts: vec![0; clients],
+            keys_given_empty: BTreeSet::new(),
         }
     }
 
-    /// A new number for a client.
-    pub(crate) fn number(&mut self, slot: usize) -> u64 {
-        self.dealt[slot] += 1;
-        self.nth(slot, self.dealt[slot] - 1)
+    /// Returns a new unique number for the client in `slot`.
+    pub(crate) fn next_number(&mut self, slot: usize) -> u64 {
+        self.counts[slot] += 1;
+        self.nth(slot, self.counts[slot] - 1)
     }
 
-    /// A number that this client has got before, or a new one.
-    pub(crate) fn old_number(&mut self, slot: usize, random: &mut Stream) -> u64 {
-        match self.dealt[slot] {
-            0 => self.number(slot),
-            dealt => self.nth(slot, random.below(dealt)),
+    /// Returns a random number among those already generated for this client, or a new one if there
+    /// are none.
+    pub(crate) fn sample_used_number(&mut self, slot: usize, random: &mut RandomStream) -> u64 {
+        match self.counts[slot] {
+            0 => self.next_number(slot),
+            count => self.nth(slot, random.below(count)),
         }
     }
 
-    /// A new text for a key. Each key has the empty one once, from a client of its own.
-    pub(crate) fn text(&mut self, slot: usize, key: &str) -> String {
-        let owner = key.bytes().map(usize::from).sum::<usize>() % self.dealt.len();
-        if owner == slot && self.emptied.insert(key.to_owned()) {
+    /// Returns a new string to write to `key`. Each key gets the empty string once, from a client
+    /// that is determined by the key.
+    pub(crate) fn next_string(&mut self, slot: usize, key: &str) -> String {
+        let owner = key.bytes().map(usize::from).sum::<usize>() % self.counts.len();
+        if owner == slot && self.keys_given_empty.insert(key.to_owned()) {
             return String::new();
         }
-        let kind = self.dealt[slot] + slot as u64;
-        let number = self.number(slot);
+        let kind = self.counts[slot] + slot as u64;
+        let number = self.next_number(slot);
         match kind % 8 {
             1 | 3 => format!("{number}"),
             2 => format!("ä{number}"),
@@ -85,13 +87,13 @@ impl Values {
     }
 
     fn nth(&self, slot: usize, n: u64) -> u64 {
-        mixed(n * self.dealt.len() as u64 + slot as u64)
+        permute(n * self.counts.len() as u64 + slot as u64)
     }
 }
 
-/// Strings that careless handling of text changes: one of them now and then among the plain ones.
-/// Only strings, because programs written for this exercise often declare the field as one.
-const TRICKY: &[&str] = &[
+/// Strings that careless text handling corrupts. All payloads are strings, because programs for the
+/// echo workload often declare the field as one.
+const TRICKY_STRINGS: &[&str] = &[
     "",
     " spaces before and after ",
     "quotes \" and ' and a backslash \\",
@@ -103,26 +105,28 @@ const TRICKY: &[&str] = &[
     "null",
 ];
 
-/// A text that may come again.
-pub(crate) fn phrase(random: &mut Stream) -> String {
+/// Returns a random echo payload, which is one of `TRICKY_STRINGS` one time in eight. Payloads may
+/// repeat.
+pub(crate) fn random_phrase(random: &mut RandomStream) -> String {
     let plain = format!("Please echo {}", random.below(128));
-    let tricky = random.pick(TRICKY).copied().unwrap_or_default();
-    match random.chance(1, 8) {
+    let tricky = random.choose(TRICKY_STRINGS).copied().unwrap_or_default();
+    match random.random_ratio(1, 8) {
         true => tricky.into(),
         false => plain,
     }
 }
 
-/// The i-th key.
-pub(crate) fn key(i: usize) -> String {
+/// Returns the key with index `i`. One of the keys is not ASCII.
+pub(crate) fn nth_key(i: usize) -> String {
     match i {
         4 => "ключ".to_owned(),
-        _ => plain_key(i),
+        _ => nth_ascii_key(i),
     }
 }
 
-/// The i-th key, of letters and digits only, which need no escapes anywhere.
-pub(crate) fn plain_key(i: usize) -> String {
+/// Returns the key with index `i`, using only ASCII letters and digits so that it never needs
+/// escaping.
+pub(crate) fn nth_ascii_key(i: usize) -> String {
     let short = ["a", "A", "10", "9"].get(i);
     short.map_or_else(|| format!("k{i}"), |key| (*key).to_owned())
 }
@@ -134,37 +138,41 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_dealt_twice_and_nobody_disturbs_others() {
-        let mut together = Values::new(3);
-        let dealt: Vec<[u64; 3]> = (0..400_000)
-            .map(|_| [0, 1, 2].map(|slot| together.number(slot)))
+    fn numbers_are_unique_and_independent_per_client() {
+        let mut together = ValueGenerator::new(3);
+        let generated: Vec<[u64; 3]> = (0..400_000)
+            .map(|_| [0, 1, 2].map(|slot| together.next_number(slot)))
             .collect();
-        let different: BTreeSet<u64> = dealt.iter().flatten().copied().collect();
-        assert_eq!(different.len(), 1_200_000);
-        assert!(different.first() == Some(&0) && different.last() < Some(&(1 << 31)));
-        let mut alone = Values::new(3);
-        assert!(dealt.iter().all(|numbers| numbers[1] == alone.number(1)));
+        let distinct: BTreeSet<u64> = generated.iter().flatten().copied().collect();
+        assert_eq!(distinct.len(), 1_200_000);
+        assert!(distinct.first() == Some(&0) && distinct.last() < Some(&(1 << 31)));
+        let mut alone = ValueGenerator::new(3);
+        assert!(
+            generated
+                .iter()
+                .all(|numbers| numbers[1] == alone.next_number(1))
+        );
     }
 
-    /// A program that keeps the greatest value must not be right for long.
+    /// A program that keeps the greatest value must fail quickly.
     #[test]
-    fn numbers_do_not_rise_for_long() {
+    fn increasing_runs_are_short() {
         for clients in 1..100 {
-            let mut values = Values::new(clients);
-            let dealt: Vec<u64> = (0..200).map(|_| values.number(clients - 1)).collect();
-            let rising = dealt.chunk_by(|a, b| a < b).map(<[u64]>::len).max();
+            let mut values = ValueGenerator::new(clients);
+            let generated: Vec<u64> = (0..200).map(|_| values.next_number(clients - 1)).collect();
+            let rising = generated.chunk_by(|a, b| a < b).map(<[u64]>::len).max();
             assert!(rising < Some(10), "{clients} clients: {rising:?}");
         }
     }
 
     #[test]
-    fn every_client_soon_gets_texts_of_all_kinds() {
-        let mut values = Values::new(2);
-        let texts: Vec<String> = (0..100).map(|_| values.text(0, "b")).collect();
+    fn first_strings_cover_all_kinds() {
+        let mut values = ValueGenerator::new(2);
+        let texts: Vec<String> = (0..100).map(|_| values.next_string(0, "b")).collect();
         assert_eq!(texts[0], "");
-        assert_ne!(values.text(1, "b"), "");
-        assert_eq!(values.text(1, "a"), "");
-        let has = |fits: fn(&str) -> bool| texts[1..9].iter().any(|text| fits(text));
+        assert_ne!(values.next_string(1, "b"), "");
+        assert_eq!(values.next_string(1, "a"), "");
+        let has = |predicate: fn(&str) -> bool| texts[1..9].iter().any(|text| predicate(text));
         assert!(has(|text| text.parse::<u64>().is_ok()));
         assert!(has(|text| !text.is_ascii()) && has(|text| text.contains('"')));
         assert!(has(|text| text.trim() != text));
@@ -172,8 +180,8 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_different() {
-        let keys: BTreeSet<String> = (0..20).map(key).collect();
+    fn keys_are_distinct() {
+        let keys: BTreeSet<String> = (0..20).map(nth_key).collect();
         assert_eq!(keys.len(), 20);
         assert!(keys.contains("A") && keys.contains("ключ"));
     }

@@ -7,8 +7,8 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::options::unknown;
-use crate::toml_file::{TomlFile, prose};
+use crate::options::unknown_name_message;
+use crate::toml_file::{TomlFile, leak_unwrapped};
 
 macro_rules! variants {
     ($($variant:ident $name:literal $is_correct:literal $doc:literal,)+) => {
@@ -19,7 +19,7 @@ macro_rules! variants {
         }
 
         impl Variant {
-            /// All variants, in the order of reports.
+            /// All variants, in the order in which reports list them.
             pub const ALL: &[Self] = &[$(Self::$variant,)+];
 
             /// Returns the name used in files, flags and reports.
@@ -74,15 +74,17 @@ variants! {
 
 /// The error for a name that is not in the catalogue.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}", unknown("variant", .0, Variant::ALL.iter().map(|variant| variant.as_str())))]
-pub struct UnknownVariant(String);
+#[error("{}", unknown_name_message("variant", .0, Variant::ALL.iter().map(|variant| variant.as_str())))]
+pub struct UnknownVariantError(String);
 
 impl FromStr for Variant {
-    type Err = UnknownVariant;
+    type Err = UnknownVariantError;
 
-    fn from_str(name: &str) -> Result<Self, UnknownVariant> {
+    fn from_str(name: &str) -> Result<Self, UnknownVariantError> {
         let found = Self::ALL.iter().find(|variant| variant.as_str() == name);
-        found.copied().ok_or_else(|| UnknownVariant(name.into()))
+        found
+            .copied()
+            .ok_or_else(|| UnknownVariantError(name.into()))
     }
 }
 
@@ -118,26 +120,27 @@ impl VariantTable {
     }
 }
 
-/// Validates the tables of a file against the names of its bugs and items.
-pub(crate) fn read(
+/// Validates the tables of a file against the names of its bugs and items, and normalizes the
+/// whitespace in their reasons.
+pub(crate) fn resolve(
     file: &mut TomlFile<'_>,
     mut tables: VariantTables,
     bugs: &[&str],
     items: &[&str],
 ) -> VariantTables {
     for (name, table) in &mut tables {
-        let mut at = file.at(&format!("variant.{name}"));
+        let mut at = file.cursor(&format!("variant.{name}"));
         let variant = name.parse::<Variant>().ok();
         if variant.is_none() && !bugs.contains(&name.as_str()) {
             let variants = Variant::ALL.iter().map(|variant| variant.as_str());
             let known = variants.chain(bugs.iter().copied());
-            at.error("", unknown("variant", name, known));
+            at.error("", unknown_name_message("variant", name, known));
         }
         let (kind, key, wrong_key) = match variant.is_some_and(Variant::is_correct) {
             true => ("correct", "forbidden", "allowed"),
             false => ("broken", "allowed", "forbidden"),
         };
-        if at.has(wrong_key) {
+        if at.contains_key(wrong_key) {
             let error = format!("{name} is a {kind} variant: expected `{key}`, got `{wrong_key}`");
             at.error(wrong_key, error);
         }
@@ -152,10 +155,13 @@ pub(crate) fn read(
             .iter()
             .filter(|id| !items.contains(&id.as_str()))
         {
-            at.error("items", unknown("item", id, items.iter().copied()));
+            at.error(
+                "items",
+                unknown_name_message("item", id, items.iter().copied()),
+            );
         }
         for reason in table.allowed.iter_mut().chain(&mut table.forbidden) {
-            *reason = prose(reason).to_owned();
+            *reason = leak_unwrapped(reason).to_owned();
         }
     }
     tables

@@ -1,119 +1,123 @@
-//! What a workload is: the messages of clients, and what judges the answers.
+//! The definition of a workload: the requests that clients send and the checks on the responses.
 
 use std::collections::BTreeMap;
 
-use checker::recorded::Values;
+use checker::recorded::ValueTable;
 use checker::run::Operation;
 use checker::{Guarantee, Level, Settings};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::generator::{Generator, NewGenerator, Setup};
-use crate::monitor::NewMonitor;
-use crate::operations::{Clients, Operations, Required, Rpc};
-use crate::options::{Fault, RunOptions, unknown};
+use crate::generator::{Generator, GeneratorFactory, RunSetup};
+use crate::monitor::MonitorFactory;
+use crate::operations::{Operations, RequiredOp, RpcExample, TemplateGenerator};
+use crate::options::{Fault, RunOptions, unknown_name_message};
 use crate::rules::Rule;
 use crate::toml_file::number;
 use crate::variant::VariantTables;
 
-/// A workload, as data: what its file says, and what follows from that.
+/// A workload, as parsed from its file.
 #[derive(Debug, Clone)]
 pub struct Workload {
-    /// Its name on the command line, or that of its file without the ending.
+    /// The name used on the command line. For a workload file, it is the file name without the
+    /// extension.
     pub name: &'static str,
-    /// One line for lists.
+    /// A one-line description, shown in listings.
     pub title: &'static str,
-    /// What the node has to do.
+    /// The specification that a node must implement.
     pub doc: &'static str,
-    /// Its file.
+    /// The TOML source of the workload.
     pub text: &'static str,
-    /// The options of its runs, unless flags say otherwise.
+    /// The default run options, which flags can override.
     pub options: RunOptions,
-    /// Its own checks; `protocol`, `crash` and `progress` come on top.
+    /// The workload's own checks. Every run also has the `protocol`, `crash` and `progress` checks.
     pub checks: Vec<CheckDef>,
-    /// The bugs that its reference program can have.
+    /// The bugs that can be injected into its reference node.
     pub bugs: Vec<Bug>,
-    /// The promises that a program must keep, in the order of the file.
+    /// The requirements that a program must meet, in file order.
     pub requirements: Vec<Requirement>,
-    /// The exceptions and delays for `check-suite`. A file that extends it does not inherit them.
+    /// The exceptions and delays for `check-suite`. A file that extends this workload does not
+    /// inherit them.
     pub variants: VariantTables,
     /// The requests that nodes must complete.
     pub availability: AvailabilityRule,
-    /// The built-in workload whose messages it uses: the one that it extends, or itself.
+    /// The built-in workload whose messages this one uses: the one that it extends, or itself.
     pub(crate) base: Option<&'static str>,
     pub(crate) operations: &'static Operations,
-    /// Clients that remember a protocol of their own; `operations` are only examples then.
-    pub(crate) clients: Option<NewGenerator>,
+    /// The constructor of a custom, stateful generator. If it is set, `operations` only provides
+    /// examples.
+    pub(crate) custom_generator: Option<GeneratorFactory>,
 }
 
 impl Workload {
-    /// The clients of a run.
+    /// Creates the operation generator for a run.
     #[must_use]
-    pub fn generator(&self, setup: &Setup<'_>) -> Box<dyn Generator> {
-        match self.clients {
-            Some(own) => own(setup),
-            None => Box::new(Clients::new(self.operations, setup)),
+    pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator> {
+        match self.custom_generator {
+            Some(new_generator) => new_generator(setup),
+            None => Box::new(TemplateGenerator::new(self.operations, setup)),
         }
     }
 
-    /// The messages between clients and nodes, by example.
+    /// Returns examples of the requests and responses between clients and nodes.
     #[must_use]
-    pub fn rpcs(&self) -> Vec<Rpc> {
+    pub fn rpcs(&self) -> Vec<RpcExample> {
         self.operations.examples()
     }
 
-    /// The functions of which at least one operation must be acknowledged.
+    /// Returns the functions for which at least one operation must be acknowledged.
     #[must_use]
-    pub fn required(&self) -> Vec<Required> {
-        self.operations.required()
+    pub fn required_functions(&self) -> Vec<RequiredOp> {
+        self.operations.required_ops()
     }
 
-    /// Returns the types of the read-only requests, or of the updates, in the order of the file.
+    /// Returns the types of the read-only requests, or of the updates, in file order.
     #[must_use]
     pub fn request_types(&self, is_read_only: bool) -> Vec<&'static str> {
         self.operations.request_types(is_read_only)
     }
 
-    /// Returns the names of the clients that play nodes.
+    /// Returns the names of the clients that act as nodes.
     #[must_use]
-    pub fn players(&self) -> &[String] {
-        &self.operations.players
+    pub fn simulated_nodes(&self) -> &[String] {
+        &self.operations.peer_clients
     }
 
-    /// Whether its `init` has further fields.
+    /// Returns whether the workload adds fields to the `init` message.
     #[must_use]
-    pub fn has_own_init(&self) -> bool {
+    pub fn has_custom_init(&self) -> bool {
         self.operations.init.is_some()
     }
 
-    /// Whether its programs speak HTTP, and so run as a cluster.
+    /// Returns whether the workload uses HTTP, and therefore runs as a cluster.
     #[must_use]
     pub fn is_http(&self) -> bool {
         self.operations.ops.iter().any(|op| op.exchange.is_http())
     }
 
-    /// Whether its operations are transactions.
+    /// Returns whether the operations are transactions.
     #[must_use]
     pub fn is_transactional(&self) -> bool {
         let mut models = self.operations.models().into_iter();
         models.any(checker::ModelKind::is_transactional)
     }
 
-    /// Its first guarantee of linearizability.
+    /// Returns the first guarantee whose level is linearizable.
     #[must_use]
-    pub fn linearizable(&self) -> Option<&Guaranteed> {
-        self.checks.iter().find_map(|check| match &check.judge {
-            Judge::Guarantee(own) if own.guarantee.level == Level::Linearizable => Some(own),
+    pub fn linearizable_guarantee(&self) -> Option<&GuaranteeSpec> {
+        self.checks.iter().find_map(|check| match &check.kind {
+            CheckKind::Guarantee(spec) if spec.guarantee.level == Level::Linearizable => Some(spec),
             _ => None,
         })
     }
 
-    /// Whether it promises that a counter or a set converges as time passes, without being read.
+    /// Returns whether the workload requires a counter or set to converge over time, even without
+    /// reads.
     #[must_use]
-    pub fn converges_by_itself(&self) -> bool {
-        self.checks.iter().any(|check| match &check.judge {
-            Judge::Guarantee(Guaranteed { guarantee, .. }) => {
+    pub fn converges_without_reads(&self) -> bool {
+        self.checks.iter().any(|check| match &check.kind {
+            CheckKind::Guarantee(GuaranteeSpec { guarantee, .. }) => {
                 guarantee.level == Level::Eventual && !guarantee.model.has_levels()
             }
             _ => false,
@@ -126,29 +130,32 @@ impl Workload {
         own.chain(["progress", "availability", "side-channel"])
     }
 
-    /// Whether these are checks that `--without` can skip.
+    /// Validates that `--without` can skip each of the named checks.
     ///
     /// # Errors
-    /// A sentence about the first that is none, with the nearest ones.
-    pub fn has_checks(&self, names: &[String]) -> Result<(), String> {
+    ///
+    /// Returns a message about the first unknown name, with suggestions.
+    pub fn validate_check_names(&self, names: &[String]) -> Result<(), String> {
         let known = || self.optional_checks();
-        let stranger = names
+        let unknown_name = names
             .iter()
             .find(|name| !known().any(|check| check == *name));
-        stranger.map_or(Ok(()), |name| Err(unknown("check", name, known())))
+        unknown_name.map_or(Ok(()), |name| {
+            Err(unknown_name_message("check", name, known()))
+        })
     }
 }
 
-/// A promise that a program must keep.
+/// A requirement that a program must meet.
 #[derive(Debug, Clone)]
 pub struct Requirement {
     /// The `NAME` of its `[requirement.NAME]` table.
     pub name: &'static str,
-    /// The promise, as a sentence for students.
+    /// The requirement, as a sentence for students.
     pub text: &'static str,
     /// The name of the check that enforces it.
     pub check: &'static str,
-    /// A bug that breaks this requirement and no other. An inherited requirement keeps the bug of
+    /// A bug that violates this requirement and no other. An inherited requirement keeps the bug of
     /// the extended workload.
     pub bug: Option<Bug>,
 }
@@ -159,23 +166,24 @@ pub(crate) const TXN_CONFLICT: i64 = 30;
 /// The requests that nodes must complete, as set by `[availability]` in a workload file.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AvailabilityRule {
-    /// The share of the requests of each kind that a node must complete, from 0 (off) to 1.
+    /// The fraction of the requests of each kind that a node must complete, from 0 (disabled) to 1.
     pub threshold: f64,
     /// Whether running nodes must also complete requests during faults.
     pub under_faults: bool,
-    /// By function in the history: the error codes that are legitimate refusals.
+    /// The error codes that are legitimate refusals, for each function in the history.
     pub(crate) refusals: BTreeMap<&'static str, Vec<i64>>,
 }
 
 impl AvailabilityRule {
-    /// Whether an operation succeeded or was legitimately refused.
+    /// Returns whether an operation succeeded or was legitimately refused.
     pub(crate) fn is_completed(&self, op: &Operation) -> bool {
         let Some(error) = &op.completion.error else {
             return true;
         };
         let codes = self.refusals.get(op.invocation.f.as_str());
         match error.name.as_str() {
-            // A `fail` pattern of the file, a stale put, or a lease that was granted too late.
+            // A match of a `fail` pattern in the file, a stale put, or a lease that was granted too
+            // late.
             "refused" | "rejected" | "expired" => op.is_fail(),
             _ => codes
                 .zip(error.code)
@@ -184,44 +192,45 @@ impl AvailabilityRule {
     }
 }
 
-/// One check of a workload.
+/// The definition of one check of a workload.
 #[derive(Debug, Clone)]
 pub struct CheckDef {
-    /// Its name in verdicts.
+    /// The name used in results.
     pub name: &'static str,
-    /// What it demands.
+    /// A description of the property that it checks.
     pub doc: &'static str,
-    pub(crate) judge: Judge,
+    pub(crate) kind: CheckKind,
 }
 
 impl CheckDef {
-    /// The patterns of the messages that it is about, if it is a rule.
+    /// Returns the message patterns that the check refers to. Empty unless the check is a rule.
     #[must_use]
-    pub fn messages(&self) -> Vec<String> {
-        match self.judge {
-            Judge::Rule(rule) => rule.messages_with_roles(),
+    pub fn message_patterns(&self) -> Vec<String> {
+        match self.kind {
+            CheckKind::Rule(rule) => rule.format_patterns_with_roles(),
             _ => Vec::new(),
         }
     }
 }
 
-/// What decides a check.
+/// The implementation of a check.
 #[derive(Debug, Clone)]
-pub(crate) enum Judge {
-    /// The history alone, as in `splitbrain check`.
-    Guarantee(Guaranteed),
-    /// A fold over all events, in Rust.
-    Monitor(NewMonitor),
-    /// A fold over messages, in the file.
+pub(crate) enum CheckKind {
+    /// Checks the history against a guarantee, as `splitbrain check` does.
+    Guarantee(GuaranteeSpec),
+    /// Runs a monitor, written in Rust, over all events.
+    Monitor(MonitorFactory),
+    /// Evaluates a message rule from the workload file.
     Rule(&'static Rule),
 }
 
-/// A guarantee, and the objects that it is about.
+/// A guarantee, with the operations that it covers and the parameters of its model.
 #[derive(Debug, Clone)]
-pub struct Guaranteed {
-    /// The model and the level.
+pub struct GuaranteeSpec {
+    /// The model and the consistency level.
     pub guarantee: Guarantee,
-    /// By function in the history: that of the model. Other operations are left out.
+    /// Pairs of a function name in the history and the model's name for it. Operations with other
+    /// functions are not checked.
     pub functions: Vec<(&'static str, &'static str)>,
     /// The initial value of a register.
     pub(crate) initial: Value,
@@ -229,11 +238,11 @@ pub struct Guaranteed {
     pub(crate) permits: u32,
 }
 
-impl Guaranteed {
-    /// The settings of the checker for a history with these values.
-    pub fn settings(&self, values: &mut Values) -> Settings {
+impl GuaranteeSpec {
+    /// Returns the checker settings, interning the initial value in `values`.
+    pub fn settings(&self, values: &mut ValueTable) -> Settings {
         Settings {
-            initial: values.number(&self.initial),
+            initial: values.intern(&self.initial),
             permits: self.permits,
             ..Settings::default()
         }
@@ -243,10 +252,10 @@ impl Guaranteed {
 /// A bug that `--bug NAME` injects into the reference node.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct Bug {
-    /// The name of the workload, and of its reference node.
+    /// The name of the workload, which is also that of its reference node.
     #[serde(skip)]
     pub node: &'static str,
-    /// Its own name.
+    /// The name of the bug.
     #[serde(skip)]
     pub name: &'static str,
     /// A one-sentence description of the bug.

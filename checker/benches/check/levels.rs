@@ -1,97 +1,99 @@
-//! Cost of finding the weaker consistency levels of a history, beside that of its verdict.
+//! Compares the time to check all weaker consistency levels with the time to check linearizability.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
 
 use checker::Budget;
-use checker::judge::{ModelKind, Settings, UnsupportedOp, level_report};
+use checker::judge::{ModelKind, Settings, UnsupportedOp, build_level_report};
 use checker::recorded;
 
-use crate::flaws::Flaw;
-use crate::histories::{Recipe, write_json_lines};
-use crate::objects::Kind;
-use crate::operations::{End, Op, Value};
+use crate::flaws::Anomaly;
+use crate::histories::{HistorySpec, write_json_lines};
+use crate::objects::ObjectKind;
+use crate::operations::{Op, Outcome, Value};
 
-/// Share of indeterminate writes.
-const OPEN: f64 = 0.05;
+/// The fraction of writes that are indeterminate.
+const INDETERMINATE_RATE: f64 = 0.05;
 
-/// The anomaly of a history.
+/// The way in which a generated history is corrupted.
 #[derive(Clone, Copy)]
-enum Anomaly {
+enum Injection {
     /// One wrong result.
-    Flaw(Flaw),
+    Single(Anomaly),
     /// Every third process reads stale values, but monotonically: only real-time order is violated.
-    Late,
+    LaggingReplicas,
 }
 
 #[rustfmt::skip]
-const CASES: [(&str, u32, (usize, usize), Anomaly); 6] = [
-    ("register, a stale read", 1, (100_000, 25), Anomaly::Flaw(Flaw::Stale)),
-    ("register, late replicas", 1, (100_000, 25), Anomaly::Late),
-    ("kv of 100 keys, good", 100, (100_000, 25), Anomaly::Flaw(Flaw::None)),
-    ("kv of 100 keys, a stale read", 100, (100_000, 25), Anomaly::Flaw(Flaw::Stale)),
-    ("kv of 100 keys, late replicas", 100, (100_000, 25), Anomaly::Late),
-    ("kv of 1,000 keys, a stale read", 1_000, (1_000_000, 100), Anomaly::Flaw(Flaw::Stale)),
+const CASES: [(&str, u32, (usize, usize), Injection); 6] = [
+    ("register, a stale read", 1, (100_000, 25), Injection::Single(Anomaly::Stale)),
+    ("register, late replicas", 1, (100_000, 25), Injection::LaggingReplicas),
+    ("kv of 100 keys, good", 100, (100_000, 25), Injection::Single(Anomaly::None)),
+    ("kv of 100 keys, a stale read", 100, (100_000, 25), Injection::Single(Anomaly::Stale)),
+    ("kv of 100 keys, late replicas", 100, (100_000, 25), Injection::LaggingReplicas),
+    ("kv of 1,000 keys, a stale read", 1_000, (1_000_000, 100), Injection::Single(Anomaly::Stale)),
 ];
 
-/// Prints the table.
-pub(crate) fn table() {
+/// Runs all cases and prints the results as a Markdown table.
+pub(crate) fn print_table() {
     println!("\n| history, 5 % open | operations | verdict | levels | not decided |");
     println!("|---|--:|--:|--:|---|");
-    for (name, keys, (operations, processes), anomaly) in CASES {
-        let recipe = Recipe {
-            kind: Kind::Registers(keys),
+    for (name, keys, (operations, processes), injection) in CASES {
+        let spec = HistorySpec {
+            kind: ObjectKind::Registers(keys),
             operations,
             processes,
-            indeterminate: OPEN,
-            flaw: match anomaly {
-                Anomaly::Flaw(flaw) => flaw,
-                Anomaly::Late => Flaw::None,
+            indeterminate: INDETERMINATE_RATE,
+            anomaly: match injection {
+                Injection::Single(anomaly) => anomaly,
+                Injection::LaggingReplicas => Anomaly::None,
             },
         };
-        let mut ops = recipe.draw(1);
-        if let Anomaly::Late = anomaly {
-            read_late(&mut ops);
+        let mut ops = spec.generate(1);
+        if let Injection::LaggingReplicas = injection {
+            inject_lagging_reads(&mut ops);
         }
         let mut lines = Vec::new();
-        write_json_lines(&ops, keys > 1, &mut lines).expect("written");
-        let (history, error) = recorded::read(&lines[..]).expect("readable");
+        write_json_lines(&ops, keys > 1, &mut lines).expect("writing to a Vec cannot fail");
+        let (history, error) =
+            recorded::read(&lines[..]).expect("reading from a slice cannot fail");
         assert_eq!(error, None);
-        let (settings, budget) = (Settings::default(), Budget::AMPLE);
-        let verdict = best_ms(|| {
+        let (settings, budget) = (Settings::default(), Budget::DEFAULT);
+        let verdict = best_time_ms(|| {
             ModelKind::Kv
-                .judge(&settings, &history, &budget)
+                .check(&settings, &history, &budget)
                 .map(|_| ())
         });
-        let mut open = Vec::new();
-        let levels = best_ms(|| {
-            let level_report = level_report(&history, &settings, None, &budget)?;
+        let mut undecided = Vec::new();
+        let levels = best_time_ms(|| {
+            let level_report = build_level_report(&history, &settings, None, &budget)?;
             let unknown = level_report
                 .levels
                 .iter()
                 .filter(|level| level.holds.is_none());
-            open = unknown.map(|level| level.level.word()).collect();
+            undecided = unknown.map(|level| level.level.as_str()).collect();
             Ok(())
         });
-        let open = open.join(", ");
-        println!("| {name} | {operations} | {verdict:.0} ms | {levels:.0} ms | {open} |");
+        let undecided = undecided.join(", ");
+        println!("| {name} | {operations} | {verdict:.0} ms | {levels:.0} ms | {undecided} |");
     }
 }
 
-/// The best of three, in milliseconds of wall-clock time.
-fn best_ms(mut judge: impl FnMut() -> Result<(), UnsupportedOp>) -> f64 {
+/// Runs `check` three times and returns the shortest wall-clock time in milliseconds.
+fn best_time_ms(mut check: impl FnMut() -> Result<(), UnsupportedOp>) -> f64 {
     let mut measure = || {
-        let begun = Instant::now();
-        judge().expect("operations of registers");
-        begun.elapsed().as_secs_f64() * 1000.0
+        let start = Instant::now();
+        check().expect("the history has only register operations");
+        start.elapsed().as_secs_f64() * 1000.0
     };
     (0..3).map(|_| measure()).fold(f64::INFINITY, f64::min)
 }
 
-/// Number of operations that a late process lags behind, unless it wrote something since.
-const BEHIND: usize = 200;
+/// Number of operations by which a lagging process is behind. It still observes its own writes.
+const LAG_OPS: usize = 200;
 
-fn read_late(ops: &mut [Op]) {
+/// Makes every third process read from a lagging replica.
+fn inject_lagging_reads(ops: &mut [Op]) {
     let mut writes: BTreeMap<u32, Vec<(usize, Value)>> = BTreeMap::new();
     let mut seen: BTreeMap<usize, usize> = BTreeMap::new();
     for (at, op) in ops.iter_mut().enumerate() {
@@ -100,12 +102,12 @@ fn read_late(ops: &mut [Op]) {
         if op.function == "write" || op.process % 3 != 0 {
             *seen = at;
         } else {
-            *seen = at.saturating_sub(BEHIND).max(*seen);
-            let known = writes.partition_point(|(place, _)| place <= seen);
+            *seen = at.saturating_sub(LAG_OPS).max(*seen);
+            let known = writes.partition_point(|(index, _)| index <= seen);
             let last = known.checked_sub(1).map(|last| writes[last].1);
-            op.result = last.unwrap_or(Value::Nothing);
+            op.result = last.unwrap_or(Value::Null);
         }
-        if op.function == "write" && op.end != End::Vanished {
+        if op.function == "write" && op.outcome != Outcome::InfoDropped {
             writes.push((at, op.argument));
         }
     }

@@ -1,4 +1,4 @@
-//! Reads and judges one history in this process.
+//! Measures the time and memory needed to read and check one history in the current process.
 
 use std::fs::File;
 use std::time::Instant;
@@ -7,23 +7,25 @@ use checker::judge::{FailedCas, ModelKind, Settings};
 use checker::recorded::{self, History};
 use checker::search::Budget;
 
-/// Time and memory of a check. Milliseconds are processor time unless stated otherwise.
+/// The time and memory use of one check. Times are CPU time unless stated otherwise.
 #[derive(Debug, Default)]
-pub(crate) struct Measured {
+pub(crate) struct Measurement {
     /// The verdict, and the methods that decided it.
     pub(crate) verdict: String,
     pub(crate) read_ms: f64,
     pub(crate) read_wall_ms: f64,
-    /// Of the main thread plus the busiest other thread, for which it waits.
+    /// The critical path of reading: the CPU time of the main thread plus that of the busiest
+    /// worker thread.
     pub(crate) read_path_ms: f64,
-    /// The best of all rounds. Wall-clock time if that is below 20 ms.
+    /// The shortest check time of all rounds. Wall-clock time is used below 20 ms, where CPU time
+    /// is too coarse.
     pub(crate) check_ms: f64,
     pub(crate) peak_mb: f64,
 }
 
-impl Measured {
-    /// A line for the parent process.
-    pub(crate) fn line(&self) -> String {
+impl Measurement {
+    /// Serializes the measurement as one line for the parent process.
+    pub(crate) fn to_line(&self) -> String {
         format!(
             "{};{};{};{};{};{}",
             self.verdict,
@@ -35,6 +37,7 @@ impl Measured {
         )
     }
 
+    /// Parses the output of `to_line`.
     pub(crate) fn from_line(line: &str) -> Option<Self> {
         let (verdict, numbers) = line.trim().split_once(';')?;
         let numbers: Result<Vec<f64>, _> = numbers.split(';').map(str::parse).collect();
@@ -52,9 +55,9 @@ impl Measured {
     }
 }
 
-impl Measured {
-    /// The minimum of each figure, of two processes that measured the same.
-    pub(crate) fn or(self, other: &Self) -> Self {
+impl Measurement {
+    /// Returns the field-wise minimum of two measurements of the same history.
+    pub(crate) fn min(self, other: &Self) -> Self {
         assert_eq!(self.verdict, other.verdict);
         Self {
             verdict: self.verdict,
@@ -67,25 +70,26 @@ impl Measured {
     }
 }
 
-/// Ends this process after this many seconds of processor time, with the verdict `unknown`.
-pub(crate) fn end_after(limit_s: u32) {
+/// Starts a watchdog thread that prints an `unknown` verdict and exits the process after `limit_s`
+/// seconds of CPU time.
+pub(crate) fn spawn_watchdog(limit_s: u32) {
     std::thread::spawn(move || {
-        while spent_s() < f64::from(limit_s) {
+        while cpu_time_s() < f64::from(limit_s) {
             std::thread::sleep(std::time::Duration::from_millis(100));
         }
-        let measured = Measured {
+        let measurement = Measurement {
             verdict: "unknown".to_owned(),
             check_ms: f64::from(limit_s) * 1000.0,
-            ..Measured::default()
+            ..Measurement::default()
         };
-        println!("{}", measured.line());
+        println!("{}", measurement.to_line());
         std::process::exit(0);
     });
 }
 
-/// Processor time of this process in seconds, with a resolution of 10 ms.
-fn spent_s() -> f64 {
-    let stat = std::fs::read_to_string("/proc/self/stat").expect("what the system knows");
+/// Returns the CPU time of this process in seconds, with a resolution of 10 ms.
+fn cpu_time_s() -> f64 {
+    let stat = std::fs::read_to_string("/proc/self/stat").expect("procfs is readable");
     let fields = stat.rsplit(')').next().unwrap_or_default();
     let ticks = fields.split_whitespace().skip(11).take(2);
     ticks
@@ -94,75 +98,82 @@ fn spent_s() -> f64 {
         / 100.0
 }
 
-/// Reads a history once and judges it `rounds` times.
-pub(crate) fn judged(model: &str, counts_failed_cas: bool, file: &str, rounds: u32) -> Measured {
-    let mut measured = Measured::default();
-    let (begun, before) = (Instant::now(), threads_ms());
-    let history = read(file);
-    measured.read_wall_ms = begun.elapsed().as_secs_f64() * 1000.0;
-    let after = threads_ms();
+/// Reads a history once, checks it `rounds` times, and returns the best measurement.
+pub(crate) fn measure_check(
+    model: &str,
+    counts_failed_cas: bool,
+    file: &str,
+    rounds: u32,
+) -> Measurement {
+    let mut measurement = Measurement::default();
+    let (start, before) = (Instant::now(), thread_cpu_times_ms());
+    let history = read_history(file);
+    measurement.read_wall_ms = start.elapsed().as_secs_f64() * 1000.0;
+    let after = thread_cpu_times_ms();
     let spent = |at: usize| after[at] - before.get(at).unwrap_or(&0.0);
-    measured.read_ms = (0..after.len()).map(spent).sum();
-    measured.read_path_ms = spent(0) + (1..after.len()).map(spent).fold(0.0, f64::max);
+    measurement.read_ms = (0..after.len()).map(spent).sum();
+    measurement.read_path_ms = spent(0) + (1..after.len()).map(spent).fold(0.0, f64::max);
 
-    let kind = ModelKind::ALL.into_iter().find(|kind| kind.word() == model);
-    let kind = kind.expect("a model of this name");
+    let kind = ModelKind::ALL
+        .into_iter()
+        .find(|kind| kind.as_str() == model);
+    let kind = kind.expect("the model name is known");
     let settings = Settings {
         failed_cas: if counts_failed_cas {
-            FailedCas::FoundAnother
+            FailedCas::Mismatch
         } else {
-            FailedCas::DidNothing
+            FailedCas::NoEffect
         },
         ..Settings::default()
     };
     let (mut best_ms, mut best_wall_ms) = (f64::INFINITY, f64::INFINITY);
     for _ in 0..rounds {
-        let (begun, before) = (Instant::now(), threads_ms());
-        let judgement = kind.judge(&settings, &history, &Budget::AMPLE);
-        best_wall_ms = best_wall_ms.min(begun.elapsed().as_secs_f64() * 1000.0);
-        let spent = threads_ms().iter().sum::<f64>() - before.iter().sum::<f64>();
+        let (start, before) = (Instant::now(), thread_cpu_times_ms());
+        let report = kind.check(&settings, &history, &Budget::DEFAULT);
+        best_wall_ms = best_wall_ms.min(start.elapsed().as_secs_f64() * 1000.0);
+        let spent = thread_cpu_times_ms().iter().sum::<f64>() - before.iter().sum::<f64>();
         best_ms = best_ms.min(spent);
-        let judgement = judgement.expect("operations of this model");
-        let methods: Vec<&str> = judgement.methods.keys().copied().collect();
-        let verdict = format!("{:?}", judgement.verdict()).to_lowercase();
-        measured.verdict = format!("{verdict}, {}", methods.join(" and "));
+        let report = report.expect("the model supports all operations");
+        let methods: Vec<&str> = report.methods.keys().copied().collect();
+        let verdict = format!("{:?}", report.verdict()).to_lowercase();
+        measurement.verdict = format!("{verdict}, {}", methods.join(" and "));
     }
-    // The kernel updates the processor time of a thread every few milliseconds only.
-    measured.check_ms = if best_wall_ms < 20.0 {
+    // The kernel updates a thread's CPU time only every few milliseconds.
+    measurement.check_ms = if best_wall_ms < 20.0 {
         best_wall_ms
     } else {
         best_ms
     };
-    measured.peak_mb = peak_mb();
-    measured
+    measurement.peak_mb = peak_rss_mb();
+    measurement
 }
 
-fn read(file: &str) -> History {
-    let input = File::open(file).expect("a history");
-    let (history, error) = recorded::read(input).expect("readable");
+fn read_history(file: &str) -> History {
+    let input = File::open(file).expect("the history file exists");
+    let (history, error) = recorded::read(input).expect("the history file is readable");
     assert_eq!(error, None);
     history
 }
 
-/// Processor time of each thread so far, the main thread first.
-fn threads_ms() -> Vec<f64> {
-    let threads = std::fs::read_dir("/proc/self/task").expect("threads");
+/// Returns the CPU time of each thread in milliseconds, starting with the main thread.
+fn thread_cpu_times_ms() -> Vec<f64> {
+    let threads = std::fs::read_dir("/proc/self/task").expect("procfs is readable");
     let mut paths: Vec<_> = threads
-        .map(|thread| thread.expect("a thread").path())
+        .map(|thread| thread.expect("procfs is readable").path())
         .collect();
     paths.sort();
     let ms = |path: &std::path::PathBuf| {
-        let text = std::fs::read_to_string(path.join("schedstat")).expect("times of a thread");
+        let text = std::fs::read_to_string(path.join("schedstat")).expect("schedstat is readable");
         let ns = text.split(' ').next().and_then(|ns| ns.parse::<f64>().ok());
-        ns.expect("nanoseconds") / 1e6
+        ns.expect("schedstat starts with a number") / 1e6
     };
     paths.iter().map(ms).collect()
 }
 
-/// Peak memory of this process.
-fn peak_mb() -> f64 {
-    let status = std::fs::read_to_string("/proc/self/status").expect("what the system knows");
+/// Returns the peak resident set size (`VmHWM`) of this process in megabytes.
+fn peak_rss_mb() -> f64 {
+    let status = std::fs::read_to_string("/proc/self/status").expect("procfs is readable");
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
     let kb = line.and_then(|line| line.trim().trim_end_matches(" kB").parse::<f64>().ok());
-    kb.expect("kilobytes") / 1024.0
+    kb.expect("the status file has a VmHWM line") / 1024.0
 }

@@ -1,133 +1,134 @@
-//! Objects of generated histories, which give operations their results.
+//! Sequential implementations of the benchmarked objects, which compute the results of generated
+//! operations.
 
 use std::collections::VecDeque;
 
 use rand::{Rng, RngExt};
 
-use crate::operations::{End, Op, Value};
+use crate::operations::{Op, Outcome, Value};
 
-/// The object of a history.
+/// The kind of object that a generated history operates on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
-    /// This many registers. Every value is written once.
+pub(crate) enum ObjectKind {
+    /// The given number of registers. Every written value is unique.
     Registers(u32),
-    /// One register with compare-and-set, and this many values.
+    /// One compare-and-set register with the given number of distinct values.
     Cas(i64),
-    /// A counter. Each add is between one and this.
+    /// A counter whose increments range from 1 to the given maximum.
     Counter(i64),
-    /// First in, first out.
+    /// A FIFO queue.
     Queue,
-    /// Last in, first out.
+    /// A LIFO stack.
     Stack,
-    /// Greatest first.
-    Greatest,
-    /// An unordered queue: any value inside.
+    /// A priority queue that returns its greatest value first.
+    PriorityQueue,
+    /// An unordered queue that may return any of its values.
     Bag,
-    /// Elements are added once, looked for and removed.
+    /// A set with `add`, `remove` and `contains`. Each element is added once.
     Set,
-    /// Values are appended, and polled one at a time.
+    /// An append-only log that is polled one offset at a time.
     Log,
 }
 
-impl Kind {
-    /// Draws a function and a key.
-    pub(crate) fn draw(self, random: &mut impl Rng) -> (&'static str, u32) {
-        let half = |random: &mut _, one, other| {
-            let is_one = RngExt::random_bool(random, 0.5);
+impl ObjectKind {
+    /// Picks a random function and key.
+    pub(crate) fn sample_call(self, rng: &mut impl Rng) -> (&'static str, u32) {
+        let either = |rng: &mut _, one, other| {
+            let is_one = RngExt::random_bool(rng, 0.5);
             if is_one { one } else { other }
         };
         match self {
-            Self::Registers(keys) => (half(random, "read", "write"), random.random_range(0..keys)),
-            Self::Cas(_) => (["read", "write", "cas"][random.random_range(0..3)], 0),
-            Self::Counter(_) => (half(random, "read", "add"), 0),
-            Self::Queue | Self::Bag => (half(random, "enqueue", "dequeue"), 0),
-            Self::Greatest => (half(random, "insert", "take"), 0),
-            Self::Log => (half(random, "append", "poll"), 0),
-            Self::Stack => (half(random, "push", "pop"), 0),
-            Self::Set => (["add", "remove", "contains"][random.random_range(0..3)], 0),
+            Self::Registers(keys) => (either(rng, "read", "write"), rng.random_range(0..keys)),
+            Self::Cas(_) => (["read", "write", "cas"][rng.random_range(0..3)], 0),
+            Self::Counter(_) => (either(rng, "read", "add"), 0),
+            Self::Queue | Self::Bag => (either(rng, "enqueue", "dequeue"), 0),
+            Self::PriorityQueue => (either(rng, "insert", "take"), 0),
+            Self::Log => (either(rng, "append", "poll"), 0),
+            Self::Stack => (either(rng, "push", "pop"), 0),
+            Self::Set => (["add", "remove", "contains"][rng.random_range(0..3)], 0),
         }
     }
 
-    /// Whether the function can change the state, so that its end matters.
-    pub(crate) fn changes(function: &str) -> bool {
+    /// Returns whether the function can change the state of the object.
+    pub(crate) fn is_mutating(function: &str) -> bool {
         !matches!(function, "read" | "contains" | "poll")
     }
 }
 
-/// The state of the objects.
-pub(crate) struct Objects {
-    kind: Kind,
-    /// Number of values written or put so far. Each value is used once.
-    fresh: i64,
+/// The current state of the simulated object.
+pub(crate) struct ObjectState {
+    kind: ObjectKind,
+    /// The last unique value that was written or inserted. Values count up from 1.
+    last_value: i64,
     /// Values of the registers, by key.
-    held: Vec<Value>,
+    registers: Vec<Value>,
     sum: i64,
-    inside: VecDeque<i64>,
+    items: VecDeque<i64>,
     removed: Vec<bool>,
 }
 
-impl Objects {
-    pub(crate) fn new(kind: Kind) -> Self {
+impl ObjectState {
+    pub(crate) fn new(kind: ObjectKind) -> Self {
         let keys = match kind {
-            Kind::Registers(keys) => keys as usize,
+            ObjectKind::Registers(keys) => keys as usize,
             _ => 1,
         };
         Self {
             kind,
-            fresh: 0,
-            held: vec![Value::Nothing; keys],
+            last_value: 0,
+            registers: vec![Value::Null; keys],
             sum: 0,
-            inside: VecDeque::new(),
+            items: VecDeque::new(),
             removed: Vec::new(),
         }
     }
 
-    /// Draws the argument of an operation, applies it, and sets its result.
-    pub(crate) fn answer(&mut self, op: &mut Op, random: &mut impl Rng) {
-        let happens = op.end != End::Vanished;
+    /// Generates the argument of an operation, applies the operation, and sets its result.
+    pub(crate) fn apply(&mut self, op: &mut Op, rng: &mut impl Rng) {
+        let takes_effect = op.outcome != Outcome::InfoDropped;
         match (self.kind, op.function) {
-            (Kind::Registers(_) | Kind::Cas(_), _) => self.register(op, random),
-            (Kind::Set, function) => return self.element(op, function, random),
-            (Kind::Counter(_), "read") => op.result = Value::Number(self.sum),
-            (Kind::Counter(most), _) => {
-                let n = random.random_range(1..=most);
+            (ObjectKind::Registers(_) | ObjectKind::Cas(_), _) => self.apply_register_op(op, rng),
+            (ObjectKind::Set, function) => return self.apply_set_op(op, function, rng),
+            (ObjectKind::Counter(_), "read") => op.result = Value::Number(self.sum),
+            (ObjectKind::Counter(max), _) => {
+                let n = rng.random_range(1..=max);
                 op.argument = Value::Number(n);
-                self.sum += if happens { n } else { 0 };
+                self.sum += if takes_effect { n } else { 0 };
             }
-            (Kind::Log, "poll") => {
+            (ObjectKind::Log, "poll") => {
                 // Readers poll near the end of the log.
-                let end = self.inside.len();
-                let offset = random.random_range(end.saturating_sub(20)..=end);
+                let end = self.items.len();
+                let offset = rng.random_range(end.saturating_sub(20)..=end);
                 op.argument = Value::Number(offset as i64);
                 op.result = self
-                    .inside
+                    .items
                     .get(offset)
-                    .map_or(Value::Nothing, |v| Value::Number(*v));
+                    .map_or(Value::Null, |v| Value::Number(*v));
             }
-            (Kind::Log, _) => {
-                self.fresh += 1;
-                op.argument = Value::Number(self.fresh);
-                op.result = Value::Number(self.inside.len() as i64);
-                self.inside.extend(happens.then_some(self.fresh));
+            (ObjectKind::Log, _) => {
+                self.last_value += 1;
+                op.argument = Value::Number(self.last_value);
+                op.result = Value::Number(self.items.len() as i64);
+                self.items.extend(takes_effect.then_some(self.last_value));
                 return;
             }
             (kind, "enqueue" | "push" | "insert") => {
-                self.fresh += 1;
-                // In pseudo-random order for priority queues.
+                self.last_value += 1;
+                // Priority queues receive their values in pseudo-random order.
                 let value = match kind {
-                    Kind::Greatest => self.fresh * 7_368_787 % 1_000_003,
-                    _ => self.fresh,
+                    ObjectKind::PriorityQueue => self.last_value * 7_368_787 % 1_000_003,
+                    _ => self.last_value,
                 };
                 op.argument = Value::Number(value);
-                self.inside.extend(happens.then_some(value));
+                self.items.extend(takes_effect.then_some(value));
             }
             (kind, _) => {
-                let taken = if happens {
-                    self.taken(kind, random)
+                let taken = if takes_effect {
+                    self.pop_next(kind, rng)
                 } else {
                     None
                 };
-                op.result = taken.map_or(Value::Nothing, Value::Number);
+                op.result = taken.map_or(Value::Null, Value::Number);
                 return;
             }
         }
@@ -136,64 +137,68 @@ impl Objects {
         }
     }
 
-    /// Removes the value that is taken next.
-    fn taken(&mut self, kind: Kind, random: &mut impl Rng) -> Option<i64> {
+    /// Removes and returns the next value according to the container's ordering.
+    fn pop_next(&mut self, kind: ObjectKind, rng: &mut impl Rng) -> Option<i64> {
         match kind {
-            Kind::Queue => self.inside.pop_front(),
-            Kind::Stack => self.inside.pop_back(),
-            Kind::Greatest => {
-                let greatest = (0..self.inside.len()).max_by_key(|at| self.inside[*at])?;
-                self.inside.swap_remove_back(greatest)
+            ObjectKind::Queue => self.items.pop_front(),
+            ObjectKind::Stack => self.items.pop_back(),
+            ObjectKind::PriorityQueue => {
+                let greatest = (0..self.items.len()).max_by_key(|at| self.items[*at])?;
+                self.items.swap_remove_back(greatest)
             }
-            _ if self.inside.is_empty() => None,
+            _ if self.items.is_empty() => None,
             _ => self
-                .inside
-                .swap_remove_back(random.random_range(0..self.inside.len())),
+                .items
+                .swap_remove_back(rng.random_range(0..self.items.len())),
         }
     }
 
-    fn register(&mut self, op: &mut Op, random: &mut impl Rng) {
-        let happens = op.end != End::Vanished;
-        let held = &mut self.held[op.key as usize];
+    fn apply_register_op(&mut self, op: &mut Op, rng: &mut impl Rng) {
+        let takes_effect = op.outcome != Outcome::InfoDropped;
+        let current = &mut self.registers[op.key as usize];
         let mut value = || match self.kind {
-            Kind::Cas(values) => random.random_range(0..values),
+            ObjectKind::Cas(values) => rng.random_range(0..values),
             _ => {
-                self.fresh += 1;
-                self.fresh
+                self.last_value += 1;
+                self.last_value
             }
         };
         match op.function {
-            "read" => op.result = *held,
+            "read" => op.result = *current,
             "write" => {
                 op.argument = Value::Number(value());
-                *held = if happens { op.argument } else { *held };
+                *current = if takes_effect { op.argument } else { *current };
             }
             _ => {
                 let (from, to) = (value(), value());
                 op.argument = Value::Pair(from, to);
                 op.result = op.argument;
-                if *held == Value::Number(from) {
-                    *held = if happens { Value::Number(to) } else { *held };
-                } else if op.end == End::Ok {
-                    op.end = End::Fail;
+                if *current == Value::Number(from) {
+                    *current = if takes_effect {
+                        Value::Number(to)
+                    } else {
+                        *current
+                    };
+                } else if op.outcome == Outcome::Ok {
+                    op.outcome = Outcome::Fail;
                 }
             }
         }
     }
 
-    /// Operates on one of the last thousand elements, or adds a new one.
-    fn element(&mut self, op: &mut Op, function: &str, random: &mut impl Rng) {
+    /// Applies a set operation, which adds a new element or targets one of the last 1,000.
+    fn apply_set_op(&mut self, op: &mut Op, function: &str, rng: &mut impl Rng) {
         let count = self.removed.len();
         if function == "add" || count == 0 {
             op.function = "add";
             op.argument = Value::Number(count as i64);
-            op.result = Value::Truth(true);
-            self.removed.push(op.end == End::Vanished);
+            op.result = Value::Bool(true);
+            self.removed.push(op.outcome == Outcome::InfoDropped);
             return;
         }
-        let at = random.random_range(count.saturating_sub(1000)..count);
+        let at = rng.random_range(count.saturating_sub(1000)..count);
         op.argument = Value::Number(at as i64);
-        op.result = Value::Truth(!self.removed[at]);
-        self.removed[at] |= function == "remove" && op.end != End::Vanished;
+        op.result = Value::Bool(!self.removed[at]);
+        self.removed[at] |= function == "remove" && op.outcome != Outcome::InfoDropped;
     }
 }

@@ -2,38 +2,39 @@
 
 use std::fmt;
 
-/// An argument or a result.
+/// The argument or result of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Value {
-    Nothing,
+    Null,
     Number(i64),
     Pair(i64, i64),
-    Truth(bool),
+    Bool(bool),
 }
 
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Nothing => f.write_str("null"),
+            Self::Null => f.write_str("null"),
             Self::Number(number) => write!(f, "{number}"),
             Self::Pair(from, to) => write!(f, "[{from},{to}]"),
-            Self::Truth(truth) => write!(f, "{truth}"),
+            Self::Bool(value) => write!(f, "{value}"),
         }
     }
 }
 
 /// The outcome of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum Outcome {
     Ok,
     Fail,
-    /// Indeterminate, and it took effect.
-    Happened,
-    /// Indeterminate, and it never took effect.
-    Vanished,
+    /// The client saw no response, but the operation took effect.
+    InfoApplied,
+    /// The client saw no response, and the operation never took effect.
+    InfoDropped,
 }
 
-/// An operation. `effect` is its linearization point.
+/// A generated operation. `call`, `effect` and `ret` are the times of its invocation, linearization
+/// point and completion.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Op {
     pub(crate) process: usize,
@@ -44,12 +45,12 @@ pub(crate) struct Op {
     pub(crate) key: u32,
     pub(crate) argument: Value,
     pub(crate) result: Value,
-    pub(crate) end: End,
+    pub(crate) outcome: Outcome,
 }
 
 impl Op {
-    /// Whether it succeeded, and completed before the other was invoked.
+    /// Returns whether this operation succeeded and completed before `other` was invoked.
     pub(crate) fn precedes(&self, other: &Self) -> bool {
-        self.end == End::Ok && self.ret < other.call
+        self.outcome == Outcome::Ok && self.ret < other.call
     }
 }

@@ -1,4 +1,5 @@
-//! Fuzzes the EDN reader: any bytes give a sound history, and an error has its line.
+//! Fuzzes the EDN reader. Any input must yield a well-formed history, and any error must have a
+//! line number.
 
 #![no_main]
 

@@ -1,4 +1,5 @@
-//! Fuzzes the checker: rules and searches agree on small histories, and prove it.
+//! Fuzzes the checker. Fast paths and the search must agree on small histories, and their witnesses
+//! must be valid.
 
 #![no_main]
 

@@ -1,4 +1,5 @@
-//! Fuzzes the reader of pictures: any bytes give a sound history, and an error has its line.
+//! Fuzzes the reader for ASCII timeline notation. Any input must yield a well-formed history, and
+//! any error must have a line number.
 
 #![no_main]
 

@@ -1,80 +1,90 @@
-//! The partition of a history by key. Linearizability is local: each object can be judged by itself
-//! (Herlihy and Wing, 1990, theorem 1).
+//! Partitions a history by key. Linearizability is a local property, so each object can be checked
+//! independently (Herlihy and Wing, 1990, theorem 1).
 //!
-//! The whole history is read once, to find the operations of each key. These are parsed only when
-//! the key is judged, because they fit into a cache and the parsed operations of all keys do not.
+//! One pass over the history finds the operations of each key. They are parsed only when that key
+//! is checked, because the parsed operations of one key fit in the CPU cache and those of all keys
+//! do not.
 
 use std::borrow::Cow;
 use std::hint::black_box;
 
-use super::object::{Object, OpOf};
+use super::object::{Object, ObjectOp};
 use super::outcome::UnsupportedOp;
-use super::parts::Parts;
-use crate::recorded::{History, Recorded, Sorted};
+use super::parts::Subhistories;
+use crate::recorded::{History, KeyGroups, Op};
 
-/// The numbers of operations, by key. Keys are in the order in which they appear, operations in the
-/// order of their calls.
-pub(super) struct ByKey<'a> {
+/// The indices of a history's operations, grouped by key. Keys are in order of first appearance,
+/// and operations are in invocation order.
+pub(super) struct KeyIndex<'a> {
     /// Number of operations.
     count: u32,
-    /// The operations by key, if there are several keys.
-    sorted: Option<Cow<'a, Sorted>>,
+    /// The operation indices sorted by key, or `None` if there is at most one key.
+    sorted: Option<Cow<'a, KeyGroups>>,
 }
 
-/// The operations of a key.
+/// The operations on one key.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum KeyOps<'a> {
-    /// All operations, given their number.
+    /// Every operation in the history. Holds the operation count.
     All(u32),
-    /// Some operations, by number.
-    These(&'a [u32]),
+    /// The operations with these indices.
+    Indices(&'a [u32]),
 }
 
-impl<'a> ByKey<'a> {
-    /// Takes `O(n)` for a history that still grows. A finished history is already sorted.
-    pub(super) fn of(history: &'a History) -> Self {
+impl<'a> KeyIndex<'a> {
+    /// Indexes a history by key. Takes `O(n)` time for a growing history. A finished history
+    /// already has a sorted index, which is borrowed.
+    pub(super) fn new(history: &'a History) -> Self {
         Self {
             count: history.ops.len() as u32,
-            sorted: history.keys.sorted(),
+            sorted: history.keys.groups(),
         }
     }
 
-    /// The operations of each key.
+    /// Returns the operations of each key.
     pub(super) fn groups(&self) -> Vec<KeyOps<'_>> {
         let Some(sorted) = &self.sorted else {
             return vec![KeyOps::All(self.count)];
         };
-        let Sorted { numbers, ends } = &**sorted;
+        let KeyGroups {
+            op_indices: numbers,
+            ends,
+        } = &**sorted;
         let starts = [0].iter().chain(ends);
         let ranges = starts.zip(ends);
         let key_ops = |(start, end): (&u32, &u32)| &numbers[*start as usize..*end as usize];
-        ranges.map(key_ops).map(KeyOps::These).collect()
+        ranges.map(key_ops).map(KeyOps::Indices).collect()
     }
 }
 
-/// Number of operations fetched at once. The operations of one key are far apart in memory, and the
-/// processor waits for many of them no longer than for one.
-const BATCH: usize = 128;
+/// Number of operations to prefetch at once. The operations of one key are far apart in memory, and
+/// batching lets the CPU overlap their cache misses.
+const PREFETCH_BATCH_SIZE: usize = 128;
 
-/// The parts that these operations concern, in the order in which they appear.
-pub(super) fn parts<O: Object>(
+/// Parses the operations of one key into independently checkable parts, in order of first
+/// appearance.
+///
+/// # Errors
+///
+/// Fails on the first operation that the object does not support.
+pub(super) fn parse_parts<O: Object>(
     object: &O,
     history: &History,
     key_ops: KeyOps<'_>,
-) -> Result<Parts<OpOf<O>>, UnsupportedOp> {
+) -> Result<Subhistories<ObjectOp<O>>, UnsupportedOp> {
     let numbers = match key_ops {
-        KeyOps::These(numbers) => numbers,
+        KeyOps::Indices(numbers) => numbers,
         KeyOps::All(count) => {
-            let mut parts = Parts::of(count as usize);
+            let mut parts = Subhistories::with_capacity(count as usize);
             for (number, recorded) in (0..).zip(&history.ops) {
                 parse_into(object, history, number, recorded, &mut parts)?;
             }
             return Ok(parts);
         }
     };
-    let mut parts = Parts::of(numbers.len());
-    for numbers in numbers.chunks(BATCH) {
-        // Reading one field of each loads all of them at once.
+    let mut parts = Subhistories::with_capacity(numbers.len());
+    for numbers in numbers.chunks(PREFETCH_BATCH_SIZE) {
+        // Prefetch the batch by reading one field of each operation.
         let call = |number: &u32| history.ops[*number as usize].call;
         black_box(numbers.iter().map(call).fold(0, |all, call| all ^ call));
         for number in numbers {
@@ -85,24 +95,28 @@ pub(super) fn parts<O: Object>(
     Ok(parts)
 }
 
-/// Parses an operation and adds it to the parts concerned.
+/// Parses one operation and adds it to the parts that it affects.
+///
+/// # Errors
+///
+/// Fails if the object does not support the operation.
 pub(super) fn parse_into<O: Object>(
     object: &O,
     history: &History,
     number: u32,
-    recorded: &Recorded,
-    parts: &mut Parts<OpOf<O>>,
+    recorded: &Op,
+    parts: &mut Subhistories<ObjectOp<O>>,
 ) -> Result<(), UnsupportedOp> {
-    let taken = object.parse(history, recorded, &mut parts.intake(number, recorded));
-    taken.map_err(|what| UnsupportedOp {
+    let result = object.parse(history, recorded, &mut parts.sink(number, recorded));
+    result.map_err(|message| UnsupportedOp {
         line: recorded.call_line,
-        what: match &*history.functions[usize::from(recorded.function)] {
+        message: match &*history.functions[usize::from(recorded.function)] {
             "txn" => {
                 "this model does not support transactions (`txn`). Use `--model list-append` or \
                  `--model rw-register`"
                     .to_owned()
             }
-            _ => what,
+            _ => message,
         },
     })
 }
@@ -114,8 +128,8 @@ mod tests {
     use crate::recorded::{Val, read_json_lines};
     use crate::search::Budget;
 
-    /// A sequential history.
-    fn history(ops: impl IntoIterator<Item = (i64, &'static str)>) -> History {
+    /// Builds a sequential history from `(key, function)` pairs.
+    fn sequential_history(ops: impl IntoIterator<Item = (i64, &'static str)>) -> History {
         let mut lines = String::new();
         for (key, f) in ops {
             for (kind, value) in [("invoke", "null"), ("ok", "null")] {
@@ -129,14 +143,14 @@ mod tests {
     }
 
     #[test]
-    fn operations_are_grouped_by_key_in_the_order_of_calls() {
+    fn groups_ops_by_key_in_invocation_order() {
         let numbers = |key_ops: KeyOps<'_>| match key_ops {
             KeyOps::All(count) => (0..count).collect(),
-            KeyOps::These(numbers) => numbers.to_vec(),
+            KeyOps::Indices(numbers) => numbers.to_vec(),
         };
         let groups = |keys: &[i64]| -> Vec<Vec<u32>> {
-            let history = history(keys.iter().map(|key| (*key, "read")));
-            let by_key = ByKey::of(&history);
+            let history = sequential_history(keys.iter().map(|key| (*key, "read")));
+            let by_key = KeyIndex::new(&history);
             by_key.groups().into_iter().map(numbers).collect()
         };
         assert_eq!(groups(&[7, 7, 7]), [[0, 1, 2]]);
@@ -148,25 +162,26 @@ mod tests {
     }
 
     #[test]
-    fn operations_of_several_batches_are_all_parsed() {
-        let history = history((0..1_000).map(|n| (n % 3, "read")));
-        let registers = Registers::new(Val::NULL, FailedCas::DidNothing);
-        for key_ops in ByKey::of(&history).groups() {
-            let KeyOps::These(numbers) = key_ops else {
+    fn parses_ops_across_batches() {
+        let history = sequential_history((0..1_000).map(|n| (n % 3, "read")));
+        let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
+        for key_ops in KeyIndex::new(&history).groups() {
+            let KeyOps::Indices(numbers) = key_ops else {
                 panic!("there are three keys");
             };
-            let parts = parts(&registers, &history, key_ops).expect("reads");
+            let parts =
+                parse_parts(&registers, &history, key_ops).expect("registers support reads");
             assert_eq!(parts.all.len(), 1);
-            assert_eq!(parts.all[0].numbers, numbers);
+            assert_eq!(parts.all[0].op_indices, numbers);
             let calls = parts.all[0].ops.iter().map(|timed| timed.call / 2);
             assert_eq!(calls.collect::<Vec<_>>(), numbers);
         }
     }
 
     #[test]
-    fn the_first_unsupported_operation_is_reported() {
-        let history = history([(7, "read"), (4, "push"), (7, "push")]);
-        let error = ModelKind::Kv.judge(&Settings::default(), &history, &Budget::AMPLE);
+    fn reports_first_unsupported_op() {
+        let history = sequential_history([(7, "read"), (4, "push"), (7, "push")]);
+        let error = ModelKind::Kv.check(&Settings::default(), &history, &Budget::DEFAULT);
         assert_eq!(error.map_err(|error| error.line).err(), Some(3));
     }
 }

@@ -1,19 +1,19 @@
-//! Coverage: whether a history could have revealed an error. A verdict is worth as much as what was
-//! tested.
+//! Coverage statistics, which show how well a history could have exposed a bug. A `valid` verdict
+//! means little if the history had no concurrency or faults.
 
 use crate::model::{Model, Role};
-use crate::recorded::{History, Recorded};
-use crate::timed::Timed;
+use crate::recorded::{History, Op};
+use crate::timed::TimedOp;
 
-/// Measures of how demanding a history was.
+/// Statistics on how thoroughly a history exercised the system.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Coverage {
-    /// Number of operations that overlap another one of the same object.
+    /// Number of operations that overlap another operation on the same object.
     pub overlapping: usize,
-    /// Maximum number of operations pending at once, of all objects.
-    pub most_open: usize,
-    /// Number of reads called after a change of the object had returned: these could have been
-    /// stale.
+    /// Maximum number of operations pending at once, across all objects.
+    pub max_pending: usize,
+    /// Number of reads that could have been stale, because they were invoked after an update to the
+    /// object had completed.
     pub exposed_reads: usize,
     /// Number of indeterminate operations.
     pub indeterminate: usize,
@@ -22,31 +22,32 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Adds the coverage of another object.
-    pub(super) fn add(&mut self, other: Self) {
+    /// Adds the per-object counts of `other` to this coverage.
+    pub(super) fn merge(&mut self, other: Self) {
         self.overlapping += other.overlapping;
         self.exposed_reads += other.exposed_reads;
     }
 
-    /// Coverage of the whole history. Takes `O(n)` if there were faults.
-    pub(super) fn of_history(history: &History) -> Self {
-        let faults = history.faults.spans();
-        let overlaps_fault = |op: &&Recorded| {
+    /// Computes the statistics that apply to the history as a whole. Scans the operations only if
+    /// the history records faults.
+    pub(super) fn from_history(history: &History) -> Self {
+        let faults = history.faults.merged_spans();
+        let overlaps_fault = |op: &&Op| {
             let next = faults.partition_point(|(_, to)| *to <= op.call);
             faults.get(next).is_some_and(|(from, _)| *from <= op.ret)
         };
         let during_faults = || history.ops.iter().filter(overlaps_fault).count();
         Self {
-            most_open: history.open.most,
-            // What is pending at the end is indeterminate.
-            indeterminate: history.open.now,
-            during_faults: history.faults.are_known().then(during_faults),
+            max_pending: history.pending.peak,
+            // Operations that are still pending at the end are indeterminate.
+            indeterminate: history.pending.current,
+            during_faults: history.faults.has_faults().then(during_faults),
             ..Self::default()
         }
     }
 
-    /// Coverage of one object. Takes `O(n)` for n operations that are sorted by their calls.
-    pub(super) fn of_object<M: Model>(model: &M, ops: &[Timed<M::Op>]) -> Self {
+    /// Computes the per-object statistics in `O(n)` time. `ops` must be sorted by invocation.
+    pub(super) fn from_ops<M: Model>(model: &M, ops: &[TimedOp<M::Op>]) -> Self {
         let mut coverage = Self::default();
         let (mut last_ret, mut first_change) = (0, u32::MAX);
         let next_calls = ops.iter().skip(1).map(|next| next.call).chain([u32::MAX]);
@@ -54,8 +55,8 @@ impl Coverage {
             let overlaps = last_ret > timed.call || next_call < timed.ret;
             coverage.overlapping += usize::from(overlaps);
             last_ret = last_ret.max(timed.ret);
-            // Without branches, which would be unpredictable.
-            let observes = model.role(&timed.op) == Role::Observes;
+            // Branchless, because the mix of reads and updates is unpredictable.
+            let observes = model.role(&timed.op) == Role::Observer;
             coverage.exposed_reads += usize::from(observes & (first_change < timed.call));
             first_change = first_change.min(if observes { u32::MAX } else { timed.ret });
         }
@@ -66,36 +67,39 @@ impl Coverage {
 #[cfg(test)]
 mod tests {
     use crate::judge::{ModelKind, Settings};
-    use crate::recorded::{read_json_lines, read_notation};
+    use crate::recorded::{read_diagram, read_json_lines};
     use crate::search::Budget;
 
     #[test]
-    fn coverage_is_counted() {
-        let (history, _) = read_notation(
+    fn counts_overlaps_and_exposed_reads() {
+        let (history, _) = read_diagram(
             "
             0: |- write 1 -|  |- read 1 -|  |- read 1 -|
             1:      |- read null -|            |- write 2 --...
             ",
         );
         let settings = Settings::default();
-        let judgement = ModelKind::Register.judge(&settings, &history, &Budget::AMPLE);
-        let coverage = judgement.expect("a register").coverage;
+        let report = ModelKind::Register.check(&settings, &history, &Budget::DEFAULT);
+        let coverage = report.expect("a valid register history").coverage;
         assert_eq!(coverage.overlapping, 5);
-        assert_eq!(coverage.most_open, 2);
-        // Two after the first write; the third was called before it had returned.
+        assert_eq!(coverage.max_pending, 2);
+        // Two reads start after the first write completes. The third overlaps it.
         assert_eq!(coverage.exposed_reads, 2);
         assert_eq!(coverage.indeterminate, 1);
 
-        let (history, _) = read_notation("0: |- write 1 -|  |- read 1 -|  |- write 2 -|");
-        let judgement = ModelKind::Register.judge(&settings, &history, &Budget::AMPLE);
-        let coverage = judgement.expect("a register").coverage;
-        assert_eq!((coverage.overlapping, coverage.most_open), (0, 1));
+        let (history, _) = read_diagram("0: |- write 1 -|  |- read 1 -|  |- write 2 -|");
+        let report = ModelKind::Register.check(&settings, &history, &Budget::DEFAULT);
+        let coverage = report.expect("a valid register history").coverage;
+        assert_eq!((coverage.overlapping, coverage.max_pending), (0, 1));
         assert_eq!((coverage.exposed_reads, coverage.indeterminate), (1, 0));
-        assert_eq!(coverage.during_faults, None, "nobody told of any");
+        assert_eq!(
+            coverage.during_faults, None,
+            "the history records no faults"
+        );
     }
 
     #[test]
-    fn operations_during_faults_are_counted() {
+    fn counts_ops_during_faults() {
         let event = |process: &str, kind: &str, f: &str| {
             format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":1}}"#)
         };
@@ -106,12 +110,11 @@ mod tests {
                 event(process, "ok", "write"),
             ]
         };
-        let [begin, end] = write("0");
-        // One before the fault, one across its start, one during it, one across its end, one after
-        // it.
+        let [invocation, completion] = write("0");
+        // Five writes: before the fault, across its start, during it, across its end, and after it.
         let lines = [
             &write("1")[..],
-            &[begin, nemesis("start-partition"), end],
+            &[invocation, nemesis("start-partition"), completion],
             &write("2"),
             &[event("3", "invoke", "write"), nemesis("stop-partition")],
             &[event("3", "ok", "write")],
@@ -119,8 +122,8 @@ mod tests {
         ];
         let (history, error) = read_json_lines(lines.concat().join("\n").as_bytes());
         assert_eq!((history.ops.len(), error), (5, None));
-        let judgement = ModelKind::Register.judge(&Settings::default(), &history, &Budget::AMPLE);
-        let coverage = judgement.expect("a register").coverage;
+        let report = ModelKind::Register.check(&Settings::default(), &history, &Budget::DEFAULT);
+        let coverage = report.expect("a valid register history").coverage;
         assert_eq!(coverage.during_faults, Some(3));
     }
 }

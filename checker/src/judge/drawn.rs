@@ -1,22 +1,22 @@
-//! Random recorded histories of every kind of object, to test whole judgements.
+//! Generates random histories of each kind of object for end-to-end tests of the checker.
 
 use rand::RngExt;
 use serde_json::{Value, json};
 
 use crate::EventKind;
-use crate::oracle::{Random, one_in};
+use crate::oracle::{SeededRng, one_in};
 use crate::recorded::{Event, History, HistoryBuilder, Origin, Val};
 
-/// Kinds of objects.
+/// The kind of object that a random history operates on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ObjectKind {
     Register,
     Cas,
     Counter,
     GSet,
     Fifo,
     Stack,
-    Greatest,
+    PriorityQueue,
     Bag,
     Set,
     WholeSet,
@@ -25,7 +25,7 @@ pub(crate) enum Kind {
 
 /// An event of a random history.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Drawn {
+pub(crate) struct GeneratedEvent {
     pub(crate) process: i64,
     pub(crate) kind: EventKind,
     pub(crate) function: &'static str,
@@ -33,79 +33,82 @@ pub(crate) struct Drawn {
 }
 
 /// A pending operation.
-struct Open {
+struct PendingOp {
     function: &'static str,
     arg: Value,
-    /// Its completion, once it took effect.
-    answer: Option<(EventKind, Value)>,
+    /// The completion event, set once the operation has taken effect.
+    response: Option<(EventKind, Value)>,
 }
 
-/// Draws a history of at least ten operations of two to four processes, some of them indeterminate.
-/// Half of the histories may contain wrong answers.
-pub(crate) fn draw(kind: Kind, random: &mut Random) -> Vec<Drawn> {
-    let count = random.random_range(10..=max_ops(kind));
-    let mut open: Vec<Option<Open>> = Vec::new();
-    open.resize_with(random.random_range(2..=4), || None);
-    let mut names: Vec<i64> = (0..open.len() as i64).collect();
-    let mut fresh_name = 10;
-    let is_unique = one_in(random, 2);
-    let has_wrong_answers = one_in(random, 2);
-    let (mut begun, mut object) = (0, Vec::new());
+/// Generates a history of at least ten operations by two to four concurrent processes. Some
+/// operations are indeterminate. Half of the histories may contain incorrect responses.
+pub(crate) fn generate_events(kind: ObjectKind, rng: &mut SeededRng) -> Vec<GeneratedEvent> {
+    let count = rng.random_range(10..=max_ops(kind));
+    let mut pending: Vec<Option<PendingOp>> = Vec::new();
+    pending.resize_with(rng.random_range(2..=4), || None);
+    let mut process_ids: Vec<i64> = (0..pending.len() as i64).collect();
+    let mut next_process_id = 10;
+    let is_unique = one_in(rng, 2);
+    let has_wrong_responses = one_in(rng, 2);
+    let (mut started, mut object) = (0, Vec::new());
     let mut events = Vec::new();
-    while begun < count || open.iter().any(Option::is_some) {
-        let at = random.random_range(0..open.len());
+    while started < count || pending.iter().any(Option::is_some) {
+        let at = rng.random_range(0..pending.len());
         let mut record = |kind, function, value| {
-            events.push(Drawn {
-                process: names[at],
+            events.push(GeneratedEvent {
+                process: process_ids[at],
                 kind,
                 function,
                 value,
             });
         };
-        match open[at].take() {
-            None if begun == count => {}
+        match pending[at].take() {
+            None if started == count => {}
             None => {
-                begun += 1;
+                started += 1;
                 let fresh = if is_unique {
-                    begun
+                    started
                 } else {
-                    random.random_range(1..4)
+                    rng.random_range(1..4)
                 };
-                let (function, arg) = invocation(kind, fresh, random);
+                let (function, arg) = sample_invocation(kind, fresh, rng);
                 record(EventKind::Invoke, function, arg.clone());
-                let answer = None;
-                open[at] = Some(Open {
+                let response = None;
+                pending[at] = Some(PendingOp {
                     function,
                     arg,
-                    answer,
+                    response,
                 });
             }
-            Some(op) if one_in(random, 20) => {
-                // The operation stays indeterminate, and the process gets a new name.
-                if op.answer.is_none() && one_in(random, 2) {
-                    apply(kind, &mut object, (op.function, &op.arg), random);
+            Some(op) if one_in(rng, 20) => {
+                // The operation stays indeterminate, so the process continues under a new ID.
+                if op.response.is_none() && one_in(rng, 2) {
+                    apply(kind, &mut object, (op.function, &op.arg), rng);
                 }
-                if one_in(random, 2) {
+                if one_in(rng, 2) {
                     record(EventKind::Info, op.function, Value::Null);
                 }
-                names[at] = fresh_name;
-                fresh_name += 1;
+                process_ids[at] = next_process_id;
+                next_process_id += 1;
             }
-            Some(mut op) => match op.answer.take() {
+            Some(mut op) => match op.response.take() {
                 None => {
-                    op.answer = Some(apply(kind, &mut object, (op.function, &op.arg), random));
-                    open[at] = Some(op);
+                    op.response = Some(apply(kind, &mut object, (op.function, &op.arg), rng));
+                    pending[at] = Some(op);
                 }
-                Some((end, answer)) => {
-                    let is_informative =
-                        op.arg.is_null() || matches!(kind, Kind::Set | Kind::WholeSet | Kind::Log);
-                    let is_wrong = has_wrong_answers && is_informative && one_in(random, 15);
-                    let answer = if is_wrong {
-                        wrong_answer(kind, op.function, random)
+                Some((end, response)) => {
+                    let is_informative = op.arg.is_null()
+                        || matches!(
+                            kind,
+                            ObjectKind::Set | ObjectKind::WholeSet | ObjectKind::Log
+                        );
+                    let is_wrong = has_wrong_responses && is_informative && one_in(rng, 15);
+                    let response = if is_wrong {
+                        sample_wrong_response(kind, op.function, rng)
                     } else {
-                        answer
+                        response
                     };
-                    record(end, op.function, answer);
+                    record(end, op.function, response);
                 }
             },
         }
@@ -113,58 +116,60 @@ pub(crate) fn draw(kind: Kind, random: &mut Random) -> Vec<Drawn> {
     events
 }
 
-/// Maximum number of operations. Searches of bags and logs take long.
-fn max_ops(kind: Kind) -> i64 {
+/// Returns the maximum history length. It is lower for bags and logs, which are slow to search.
+fn max_ops(kind: ObjectKind) -> i64 {
     match kind {
-        Kind::Bag | Kind::Log => 16,
+        ObjectKind::Bag | ObjectKind::Log => 16,
         _ => 25,
     }
 }
 
-fn invocation(kind: Kind, fresh: i64, random: &mut Random) -> (&'static str, Value) {
-    let small = random.random_range(1..4);
+fn sample_invocation(kind: ObjectKind, fresh: i64, rng: &mut SeededRng) -> (&'static str, Value) {
+    let small = rng.random_range(1..4);
     match kind {
-        Kind::Register | Kind::Cas | Kind::Counter | Kind::GSet if one_in(random, 2) => {
+        ObjectKind::Register | ObjectKind::Cas | ObjectKind::Counter | ObjectKind::GSet
+            if one_in(rng, 2) =>
+        {
             ("read", Value::Null)
         }
-        Kind::Cas if one_in(random, 2) => {
-            let near = random.random_range(1..=fresh);
+        ObjectKind::Cas if one_in(rng, 2) => {
+            let near = rng.random_range(1..=fresh);
             ("cas", json!([near, fresh]))
         }
-        Kind::Register | Kind::Cas => ("write", json!(fresh)),
-        Kind::Counter => ("add", json!(small)),
-        Kind::GSet => ("add", json!(fresh)),
-        Kind::WholeSet if one_in(random, 3) => ("read", Value::Null),
-        Kind::Set | Kind::WholeSet => match random.random_range(0..4) {
+        ObjectKind::Register | ObjectKind::Cas => ("write", json!(fresh)),
+        ObjectKind::Counter => ("add", json!(small)),
+        ObjectKind::GSet => ("add", json!(fresh)),
+        ObjectKind::WholeSet if one_in(rng, 3) => ("read", Value::Null),
+        ObjectKind::Set | ObjectKind::WholeSet => match rng.random_range(0..4) {
             0 => ("add", json!(fresh)),
-            1 => ("remove", json!(random.random_range(1..=fresh))),
-            _ => ("contains", json!(random.random_range(1..=fresh))),
+            1 => ("remove", json!(rng.random_range(1..=fresh))),
+            _ => ("contains", json!(rng.random_range(1..=fresh))),
         },
-        Kind::Log => match random.random_range(0..5) {
+        ObjectKind::Log => match rng.random_range(0..5) {
             0..2 => ("append", json!(fresh)),
-            2 => ("poll", json!(random.random_range(0..6))),
+            2 => ("poll", json!(rng.random_range(0..6))),
             _ => ("read", Value::Null),
         },
-        // No rule supports these, so most histories of different values have none.
-        Kind::Bag if fresh < 4 && one_in(random, 8) => ("peek", Value::Null),
-        _ if one_in(random, 2) => ("enqueue", json!(fresh)),
+        // No fast path supports `peek`, so keep it rare in histories with unique values.
+        ObjectKind::Bag if fresh < 4 && one_in(rng, 8) => ("peek", Value::Null),
+        _ if one_in(rng, 2) => ("enqueue", json!(fresh)),
         _ => ("dequeue", Value::Null),
     }
 }
 
 /// Applies an operation and returns its completion.
 fn apply(
-    kind: Kind,
+    kind: ObjectKind,
     object: &mut Vec<i64>,
     (function, arg): (&str, &Value),
-    random: &mut Random,
+    rng: &mut SeededRng,
 ) -> (EventKind, Value) {
     let ok = |value: Value| (EventKind::Ok, value);
     let number = arg.as_i64().unwrap_or_default();
-    let place = object.iter().position(|held| *held == number);
+    let position = object.iter().position(|held| *held == number);
     match (kind, function) {
-        (Kind::Register | Kind::Cas, "read") => ok(json!(object.first())),
-        (Kind::Register | Kind::Cas, "write") => {
+        (ObjectKind::Register | ObjectKind::Cas, "read") => ok(json!(object.first())),
+        (ObjectKind::Register | ObjectKind::Cas, "write") => {
             *object = vec![number];
             ok(arg.clone())
         }
@@ -175,31 +180,31 @@ fn apply(
             *object = arg[1].as_i64().into_iter().collect();
             ok(arg.clone())
         }
-        (Kind::Counter, "read") => ok(json!(object.iter().sum::<i64>())),
-        (Kind::GSet | Kind::WholeSet | Kind::Log, "read") => ok(json!(object)),
-        (Kind::Set | Kind::WholeSet, "contains") => ok(json!(place.is_some())),
-        (Kind::Set | Kind::WholeSet, _) => {
-            match (function, place) {
+        (ObjectKind::Counter, "read") => ok(json!(object.iter().sum::<i64>())),
+        (ObjectKind::GSet | ObjectKind::WholeSet | ObjectKind::Log, "read") => ok(json!(object)),
+        (ObjectKind::Set | ObjectKind::WholeSet, "contains") => ok(json!(position.is_some())),
+        (ObjectKind::Set | ObjectKind::WholeSet, _) => {
+            match (function, position) {
                 ("add", None) => object.push(number),
                 ("remove", Some(at)) => drop(object.remove(at)),
                 _ => {}
             }
             object.sort_unstable();
-            let was_there = place.is_some();
-            match one_in(random, 3) {
+            let was_present = position.is_some();
+            match one_in(rng, 3) {
                 true => ok(arg.clone()),
-                false => ok(json!(was_there == (function == "remove"))),
+                false => ok(json!(was_present == (function == "remove"))),
             }
         }
-        (Kind::Log, "poll") => ok(json!(object.get(number as usize))),
-        (Kind::Log, _) => {
+        (ObjectKind::Log, "poll") => ok(json!(object.get(number as usize))),
+        (ObjectKind::Log, _) => {
             object.push(number);
-            match one_in(random, 2) {
+            match one_in(rng, 2) {
                 true => ok(Value::Null),
                 false => ok(json!(object.len() - 1)),
             }
         }
-        (Kind::GSet, _) => {
+        (ObjectKind::GSet, _) => {
             object.push(number);
             object.sort_unstable();
             object.dedup();
@@ -211,12 +216,12 @@ fn apply(
         }
         _ if object.is_empty() => ok(Value::Null),
         _ => {
-            if kind == Kind::Greatest {
+            if kind == ObjectKind::PriorityQueue {
                 object.sort_unstable();
             }
             let at = match kind {
-                Kind::Stack | Kind::Greatest => object.len() - 1,
-                Kind::Bag => random.random_range(0..object.len()),
+                ObjectKind::Stack | ObjectKind::PriorityQueue => object.len() - 1,
+                ObjectKind::Bag => rng.random_range(0..object.len()),
                 _ => 0,
             };
             match function {
@@ -227,37 +232,43 @@ fn apply(
     }
 }
 
-fn wrong_answer(kind: Kind, function: &str, random: &mut Random) -> Value {
-    let number = random.random_range(1..12);
+fn sample_wrong_response(kind: ObjectKind, function: &str, rng: &mut SeededRng) -> Value {
+    let number = rng.random_range(1..12);
     match kind {
-        Kind::Set | Kind::WholeSet if function != "read" => json!(one_in(random, 2)),
-        _ if matches!(kind, Kind::GSet | Kind::WholeSet | Kind::Log) && function == "read" => {
+        ObjectKind::Set | ObjectKind::WholeSet if function != "read" => json!(one_in(rng, 2)),
+        _ if matches!(
+            kind,
+            ObjectKind::GSet | ObjectKind::WholeSet | ObjectKind::Log
+        ) && function == "read" =>
+        {
             json!([number])
         }
-        _ if one_in(random, 5) => match kind {
-            Kind::Counter => json!(0),
+        _ if one_in(rng, 5) => match kind {
+            ObjectKind::Counter => json!(0),
             _ => Value::Null,
         },
         _ => json!(number),
     }
 }
 
-/// The history of these events.
-pub(crate) fn recorded(events: &[Drawn]) -> History {
+/// Builds a history from generated events.
+pub(crate) fn build_history(events: &[GeneratedEvent]) -> History {
     let mut builder = HistoryBuilder::default();
-    for (line, drawn) in (1..).zip(events) {
-        let values = builder.values();
+    for (line, generated) in (1..).zip(events) {
+        let values = builder.values_mut();
         let event = Event {
             line,
-            process: values.number(&drawn.process.into()),
-            kind: drawn.kind,
-            function: drawn.function,
+            process: values.intern(&generated.process.into()),
+            kind: generated.kind,
+            function: generated.function,
             key: Val::NULL,
-            value: values.number(&drawn.value),
+            value: values.intern(&generated.value),
             time_ns: Some(u64::from(line)),
             origin: Origin::default(),
         };
-        builder.take(&event).expect("events in order");
+        builder
+            .push(&event)
+            .expect("generated events are well-formed");
     }
     builder.finish()
 }

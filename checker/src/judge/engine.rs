@@ -1,119 +1,122 @@
-//! Judges a history: first the verdicts, then the evidence of the violations.
+//! Checks a history in two phases: first the verdict for each object, then the explanation of each
+//! violation.
 
 use std::sync::Arc;
 
 use rayon::prelude::*;
 
-use super::by_key::{ByKey, parts};
+use super::by_key::{KeyIndex, parse_parts};
 use super::coverage::Coverage;
-use super::evidence::Evidence;
-use super::is_linearizable::broken;
+use super::evidence::EvidenceBuilder;
+use super::is_linearizable::run_prechecks;
 use super::minimize::minimize;
-use super::object::{Object, OpOf};
-use super::outcome::{Judgement, Undecided, UnsupportedOp, Violation};
-use super::parts::Part;
+use super::object::{Object, ObjectOp};
+use super::outcome::{Report, UndecidedObject, UnsupportedOp, Violation};
+use super::parts::Subhistory;
 use super::window;
 use crate::recorded::{History, Val};
-use crate::rules::{Ruling, Witness};
-use crate::search::{Budget, Found, Stopped, search};
+use crate::rules::{FastPathResult, Witness};
+use crate::search::{Budget, SearchProgress, SearchResult, search};
 
-/// Maximum number of steps for the evidence of all violations: half a second.
-const EVIDENCE_STEPS: u64 = 50_000_000;
-/// Steps of these that are available even when the time is over: a verdict without evidence is hard
-/// to believe.
-const LEAST_STEPS: u64 = EVIDENCE_STEPS / 10;
+/// Maximum number of steps for minimizing the witnesses of all violations, about half a second.
+const MAX_EXPLAIN_STEPS: u64 = 50_000_000;
+/// The part of `MAX_EXPLAIN_STEPS` that remains available after a timeout, so that violations still
+/// get a useful witness.
+const MIN_EXPLAIN_STEPS: u64 = MAX_EXPLAIN_STEPS / 10;
 
-/// Judges a history of such objects, all of them in parallel. `with_orders` adds linearizations to
-/// the judgement.
+/// Checks that every object in a history is linearizable. Objects are checked in parallel. If
+/// `with_orders` is set, the report includes a linearization of each valid object.
 ///
-/// Takes the time of the object's rule where one applies, and otherwise of a search, which the
-/// budget bounds. An object that needs more is undecided; the verdicts on the others stand.
+/// Uses the object's fast path if one applies, and a search bounded by `budget` otherwise. An
+/// object that exhausts its budget is reported as undecided, without affecting the verdicts of the
+/// others.
 ///
 /// # Errors
-/// When the object does not support an operation.
-pub fn judge<O: Object>(
+///
+/// Fails if the history contains an operation that the object does not support.
+pub fn check_linearizability<O: Object>(
     object: &O,
     history: &History,
     budget: &Budget<'_>,
     with_orders: bool,
-) -> Result<Judgement, UnsupportedOp> {
-    let by_key = ByKey::of(history);
+) -> Result<Report, UnsupportedOp> {
+    let by_key = KeyIndex::new(history);
     let keys = by_key.groups();
-    // Each object has its share of the steps, so that the same ones are decided every time.
-    let steps_per_key = budget.left() / (keys.len() as u64).max(1);
-    let judge_key = |key: usize| {
-        let parts = Arc::new(parts(object, history, keys[key])?.all);
+    // Split the steps evenly, so that thread scheduling cannot change which objects are decided.
+    let steps_per_key = budget.remaining_steps() / (keys.len() as u64).max(1);
+    let check_key = |key: usize| {
+        let parts = Arc::new(parse_parts(object, history, keys[key])?.all);
         let steps_per_part = steps_per_key / (parts.len() as u64).max(1);
-        // The memory is shared by as many searches as there are processors.
-        let at_once = rayon::current_num_threads().min(parts.len().max(keys.len()));
+        // Split the memory among the searches that can run concurrently.
+        let concurrency = rayon::current_num_threads().min(parts.len().max(keys.len()));
         let budget = Budget {
-            memory_bytes: budget.memory_bytes / at_once.max(1),
+            memory_bytes: budget.memory_bytes / concurrency.max(1),
             ..*budget
         };
-        let judge_part = |at: usize| {
+        let check_part = |at: usize| {
             let part = &parts[at];
-            let find = |budget: &Budget<'_>| find(object, part, budget, with_orders);
-            let (method, found) = budget.share(steps_per_part, find);
-            let outcome = match found {
-                Finding::Linearizable(order) => {
-                    let numbers = order.iter().map(|op| part.numbers[*op as usize]);
-                    Outcome::Linearizable(with_orders.then(|| (part.key, numbers.collect())))
+            let run = |budget: &Budget<'_>| decide(object, part, budget, with_orders);
+            let (method, decision) = budget.with_step_limit(steps_per_part, run);
+            let outcome = match decision {
+                Decision::Linearizable(order) => {
+                    let numbers = order.iter().map(|op| part.op_indices[*op as usize]);
+                    PartOutcome::Linearizable(with_orders.then(|| (part.key, numbers.collect())))
                 }
-                Finding::Contradiction(found) => {
+                Decision::Contradiction(contradiction) => {
                     let parts = Arc::clone(&parts);
                     let explain = move |budget: &Budget<'_>| {
-                        explain(object, history, &parts[at], &found, budget)
+                        explain(object, history, &parts[at], &contradiction, budget)
                     };
-                    Outcome::Impossible(Box::new(explain))
+                    PartOutcome::NotLinearizable(Box::new(explain))
                 }
-                Finding::Undecided(stopped) => {
-                    Outcome::Undecided(Evidence::new(object, history, part).undecided(stopped))
-                }
+                Decision::Undecided(stopped) => PartOutcome::Undecided(
+                    EvidenceBuilder::new(object, history, part).explain_undecided(stopped),
+                ),
             };
             PartResult {
                 method,
-                judged: part.ops.len(),
-                coverage: Coverage::of_object(object.model(), &part.ops),
+                checked_ops: part.ops.len(),
+                coverage: Coverage::from_ops(object.model(), &part.ops),
                 outcome,
             }
         };
-        Ok(in_parallel(parts.len(), &judge_part))
+        Ok(par_map(parts.len(), &check_part))
     };
-    let results = in_parallel(keys.len(), &judge_key);
-    let judgement = Judgement {
-        noun: object.noun(),
-        coverage: Coverage::of_history(history),
-        ..Judgement::default()
+    let results = par_map(keys.len(), &check_key);
+    let report = Report {
+        noun: object.type_name(),
+        coverage: Coverage::from_history(history),
+        ..Report::default()
     };
-    judgement.with(results, budget)
+    report.with_results(results, budget)
 }
 
-/// Calls `with` for each number below `count`, in parallel. Independent of the type of object, so
-/// that it is compiled once.
-fn in_parallel<T: Send>(count: usize, with: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
-    (0..count).into_par_iter().map(with).collect()
+/// Calls `f` on each index in `0..count` in parallel. Takes a trait object, so that the rayon code
+/// is not monomorphized for each kind of object.
+fn par_map<T: Send>(count: usize, f: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
+    (0..count).into_par_iter().map(f).collect()
 }
 
 /// The result for one object, and the method that found it.
 struct PartResult<'a> {
     method: &'static str,
-    judged: usize,
+    checked_ops: usize,
     coverage: Coverage,
-    outcome: Outcome<'a>,
+    outcome: PartOutcome<'a>,
 }
 
-enum Outcome<'a> {
+enum PartOutcome<'a> {
     Linearizable(Option<(Val, Vec<u32>)>),
-    Impossible(Explain<'a>),
-    Undecided(Undecided),
+    NotLinearizable(ExplainFn<'a>),
+    Undecided(UndecidedObject),
 }
 
-/// Makes the evidence of a violation, when all verdicts are known.
-type Explain<'a> = Box<dyn Fn(&Budget<'_>) -> Violation + Send + Sync + 'a>;
+/// A closure that builds a violation. It runs only after all verdicts are known.
+type ExplainFn<'a> = Box<dyn Fn(&Budget<'_>) -> Violation + Send + Sync + 'a>;
 
-impl Judgement {
-    /// Adds the results for the objects of each key.
-    fn with(
+impl Report {
+    /// Adds the results of all keys to the report, and explains their violations.
+    fn with_results(
         mut self,
         results: Vec<Result<Vec<PartResult<'_>>, UnsupportedOp>>,
         budget: &Budget<'_>,
@@ -122,13 +125,15 @@ impl Judgement {
         for results in results {
             match results {
                 Ok(results) => {
-                    let explanations = results.into_iter().filter_map(|result| self.take(result));
+                    let explanations = results
+                        .into_iter()
+                        .filter_map(|result| self.add_result(result));
                     violations.extend(explanations);
                 }
                 Err(error) => errors.push(error),
             }
         }
-        // The first one in the file, whatever its key.
+        // Report the error that comes first in the file, regardless of its key.
         if let Some(error) = errors.into_iter().min_by_key(|error| error.line) {
             return Err(error);
         }
@@ -136,109 +141,116 @@ impl Judgement {
         Ok(self)
     }
 
-    /// Adds the result for another object. Returns how to explain a violation.
-    fn take<'a>(&mut self, result: PartResult<'a>) -> Option<Explain<'a>> {
-        self.objects += 1;
-        self.judged += result.judged;
+    /// Adds the result for one object. If the object is not linearizable, returns the closure that
+    /// explains the violation.
+    fn add_result<'a>(&mut self, result: PartResult<'a>) -> Option<ExplainFn<'a>> {
+        self.object_count += 1;
+        self.checked_ops += result.checked_ops;
         *self.methods.entry(result.method).or_default() += 1;
-        self.coverage.add(result.coverage);
+        self.coverage.merge(result.coverage);
         match result.outcome {
-            Outcome::Linearizable(order) => self.orders.extend(order),
-            Outcome::Impossible(explain) => return Some(explain),
-            Outcome::Undecided(undecided) => self.undecided.push(undecided),
+            PartOutcome::Linearizable(order) => self.linearizations.extend(order),
+            PartOutcome::NotLinearizable(explain) => return Some(explain),
+            PartOutcome::Undecided(undecided) => self.undecided.push(undecided),
         }
         None
     }
 }
 
-/// Makes the evidence of all violations, in parallel.
-fn explain_all(violations: &[Explain<'_>], budget: &Budget<'_>) -> Vec<Violation> {
+/// Explains all violations in parallel, giving each an equal share of the step budget.
+fn explain_all(violations: &[ExplainFn<'_>], budget: &Budget<'_>) -> Vec<Violation> {
     let count = (violations.len() as u64).max(1);
-    let steps = EVIDENCE_STEPS.min(budget.left()) / count;
+    let steps = MAX_EXPLAIN_STEPS.min(budget.remaining_steps()) / count;
     let explain = |at: usize| {
-        budget.share(steps, |share| {
-            let is_over = || (budget.is_over)() && steps - share.left() >= LEAST_STEPS / count;
+        budget.with_step_limit(steps, |share| {
+            let is_timed_out = || {
+                (budget.is_timed_out)()
+                    && steps - share.remaining_steps() >= MIN_EXPLAIN_STEPS / count
+            };
             violations[at](&Budget {
-                is_over: &is_over,
+                is_timed_out: &is_timed_out,
                 ..*share
             })
         })
     };
-    in_parallel(violations.len(), &explain)
+    par_map(violations.len(), &explain)
 }
 
-/// The result of a rule or a search.
-enum Finding<O> {
-    /// A linearization, by number; empty if it was not asked for.
+/// The result of a fast path, a precheck or a search.
+enum Decision<O> {
+    /// A linearization as operation indices. Empty unless it was requested.
     Linearizable(Vec<u32>),
     Contradiction(Contradiction<O>),
-    Undecided(Stopped),
+    Undecided(SearchProgress),
 }
 
-/// Why there is no linearization.
+/// The reason why no linearization exists.
 enum Contradiction<O> {
-    /// These operations have no linearization by themselves.
+    /// A subset of the operations that is not linearizable.
     Witness(Witness<O>),
-    /// This operation has no possible linearization point.
+    /// The index of an operation that has no valid linearization point.
     Stuck(u32),
 }
 
-/// Looks for a linearization. Also returns the name of the method.
-fn find<O: Object>(
+/// Decides whether a part is linearizable by trying the fast path, the prechecks and the search, in
+/// that order. Also returns the name of the method that was used.
+fn decide<O: Object>(
     object: &O,
-    part: &Part<OpOf<O>>,
+    part: &Subhistory<ObjectOp<O>>,
     budget: &Budget<'_>,
     with_orders: bool,
-) -> (&'static str, Finding<OpOf<O>>) {
-    let contradiction = |witness| Finding::Contradiction(Contradiction::Witness(witness));
-    if let Some(ruling) = object.rule(&part.ops, with_orders) {
-        let found = match ruling {
-            Ruling::Linearizable(order) => Finding::Linearizable(order),
-            Ruling::Impossible(witness) => contradiction(witness),
+) -> (&'static str, Decision<ObjectOp<O>>) {
+    let contradiction = |witness| Decision::Contradiction(Contradiction::Witness(witness));
+    if let Some(result) = object.fast_path(&part.ops, with_orders) {
+        let decision = match result {
+            FastPathResult::Linearizable(order) => Decision::Linearizable(order),
+            FastPathResult::NotLinearizable(witness) => contradiction(witness),
         };
-        return (object.rule_name(), found);
+        return (object.fast_path_name(), decision);
     }
-    if let Some((condition, witness)) = broken(object, &part.ops) {
+    if let Some((condition, witness)) = run_prechecks(object, &part.ops) {
         return (condition, contradiction(witness));
     }
-    let found = match search(object.model(), &part.ops, budget, with_orders) {
-        Found::Linearizable(order) => Finding::Linearizable(order),
-        Found::Impossible { stuck } => Finding::Contradiction(Contradiction::Stuck(stuck)),
-        Found::Undecided(stopped) => Finding::Undecided(stopped),
+    let decision = match search(object.model(), &part.ops, budget, with_orders) {
+        SearchResult::Linearizable(order) => Decision::Linearizable(order),
+        SearchResult::NotLinearizable { op: stuck } => {
+            Decision::Contradiction(Contradiction::Stuck(stuck))
+        }
+        SearchResult::Undecided(stopped) => Decision::Undecided(stopped),
     };
-    ("search", found)
+    ("search", decision)
 }
 
-/// Makes evidence of as few operations as the budget allows.
+/// Builds a violation whose witness is as small as the budget allows.
 fn explain<O: Object>(
     object: &O,
     history: &History,
-    part: &Part<OpOf<O>>,
-    found: &Contradiction<OpOf<O>>,
+    part: &Subhistory<ObjectOp<O>>,
+    contradiction: &Contradiction<ObjectOp<O>>,
     budget: &Budget<'_>,
 ) -> Violation {
-    let evidence = Evidence::new(object, history, part);
-    match found {
-        Contradiction::Witness(witness) => evidence.of_witness(witness, budget),
+    let evidence = EvidenceBuilder::new(object, history, part);
+    match contradiction {
+        Contradiction::Witness(witness) => evidence.explain_witness(witness, budget),
         Contradiction::Stuck(stuck) => {
-            let window = window::around(object.model(), &part.ops, *stuck, budget);
+            let window = window::extract(object.model(), &part.ops, *stuck, budget);
             let window = minimize(object, &window, *stuck, budget);
-            evidence.stuck(*stuck, &window)
+            evidence.explain_stuck_op(*stuck, &window)
         }
     }
 }
 
-/// Judges an object again. Returns the violation, if it is found again.
-pub(super) fn violation<O: Object>(
+/// Checks a single part and returns its violation, if one is found within the budget.
+pub(super) fn find_violation<O: Object>(
     object: &O,
     history: &History,
-    part: &Part<OpOf<O>>,
+    part: &Subhistory<ObjectOp<O>>,
     budget: &Budget<'_>,
 ) -> Option<Violation> {
-    let Finding::Contradiction(found) = find(object, part, budget, false).1 else {
+    let Decision::Contradiction(contradiction) = decide(object, part, budget, false).1 else {
         return None;
     };
-    let explain = |budget: &Budget<'_>| explain(object, history, part, &found, budget);
+    let explain = |budget: &Budget<'_>| explain(object, history, part, &contradiction, budget);
     explain_all(&[Box::new(explain)], budget).pop()
 }
 
@@ -246,23 +258,23 @@ pub(super) fn violation<O: Object>(
 mod tests {
     use super::*;
     use crate::judge::{FailedCas, Registers};
-    use crate::recorded::read_notation;
+    use crate::recorded::read_diagram;
 
     #[test]
     fn thin_air_reads_need_no_search() {
-        // 1 is written twice, so that no rule applies.
-        let (history, _) = read_notation("0: |- write 1 -|  |- write 1 -|  |- read 7 -|");
-        let registers = Registers::new(Val::NULL, FailedCas::DidNothing);
-        let judgement = judge(&registers, &history, &Budget::AMPLE, false);
-        let judgement = judgement.expect("operations of a register");
-        let kinds: Vec<&str> = judgement
+        // The value 1 is written twice, so no fast path applies.
+        let (history, _) = read_diagram("0: |- write 1 -|  |- write 1 -|  |- read 7 -|");
+        let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
+        let report = check_linearizability(&registers, &history, &Budget::DEFAULT, false);
+        let report = report.expect("the history has only register operations");
+        let kinds: Vec<&str> = report
             .violations
             .iter()
-            .map(|found| found.kind)
+            .map(|violation| violation.kind)
             .collect();
         assert_eq!(kinds, ["thin-air-read"]);
         assert_eq!(
-            judgement.methods.into_iter().collect::<Vec<_>>(),
+            report.methods.into_iter().collect::<Vec<_>>(),
             [("values", 1)]
         );
     }

@@ -1,166 +1,187 @@
-//! The evidence of violations and of undecided objects, as lines of the history and in sentences.
+//! Converts the results of fast paths and searches into the violations and undecided objects of a
+//! report.
 
 use rustc_hash::FxHashSet;
 
 use super::explainer::Explainer;
 use super::is_linearizable::is_linearizable;
-use super::minimize::{WindowOf, without_unrelated};
-use super::object::{Object, OpOf};
-use super::outcome::{Undecided, Violation};
-use super::parts::Part;
+use super::minimize::{ObjectWindow, remove_unrelated};
+use super::object::{Object, ObjectOp};
+use super::outcome::{UndecidedObject, Violation};
+use super::parts::Subhistory;
 use super::window::Window;
 use crate::delta_debug::delta_debug;
 use crate::model::Model;
 use crate::recorded::{History, Val};
-use crate::rules::{Kind, Witness};
-use crate::search::{Budget, Stopped};
+use crate::rules::{AnomalyKind, Witness};
+use crate::search::{Budget, SearchProgress};
 use crate::timed::NEVER;
 
-/// Makes evidence of the result of a rule or a search for one object.
-pub(super) struct Evidence<'a, O: Object> {
+/// Builds the report entry for one object that is not linearizable or is undecided.
+pub(super) struct EvidenceBuilder<'a, O: Object> {
     object: &'a O,
     history: &'a History,
-    part: &'a Part<OpOf<O>>,
-    explainer: Explainer<'a, OpOf<O>>,
+    part: &'a Subhistory<ObjectOp<O>>,
+    explainer: Explainer<'a, ObjectOp<O>>,
 }
 
-impl<'a, O: Object> Evidence<'a, O> {
-    pub(super) fn new(object: &'a O, history: &'a History, part: &'a Part<OpOf<O>>) -> Self {
-        let did = |op: &OpOf<O>| object.did(op, &history.values);
+impl<'a, O: Object> EvidenceBuilder<'a, O> {
+    /// Creates a builder for one part of `history`.
+    pub(super) fn new(
+        object: &'a O,
+        history: &'a History,
+        part: &'a Subhistory<ObjectOp<O>>,
+    ) -> Self {
+        let describe_op = |op: &ObjectOp<O>| object.describe_op(op, &history.values);
         Self {
             object,
             history,
             part,
-            explainer: Explainer::new(history, part, did),
+            explainer: Explainer::new(history, part, describe_op),
         }
     }
 
-    /// The violation that a rule found.
-    pub(super) fn of_witness(&self, witness: &Witness<OpOf<O>>, budget: &Budget<'_>) -> Violation {
-        let (summary, mut steps) = self.object.why(&self.explainer, witness);
-        if let Some((reader, writer, did)) = self.failed_source(witness) {
-            if self.history.ops[writer as usize].call < self.explainer.recorded(reader).ret {
-                return self.aborted_read(reader, writer, did);
+    /// Builds a violation from the witness of a fast path or precheck.
+    pub(super) fn explain_witness(
+        &self,
+        witness: &Witness<ObjectOp<O>>,
+        budget: &Budget<'_>,
+    ) -> Violation {
+        let (summary, mut steps) = self.object.explain(&self.explainer, witness);
+        if let Some((reader, writer, write_op)) = self.find_failed_writer(witness) {
+            if self.history.ops[writer as usize].call < self.explainer.history_op(reader).ret {
+                return self.explain_aborted_read(reader, writer, write_op);
             }
-            // A failed write that began after the read had ended is not the source of the value.
-            let writer = self.history.cite(writer);
+            // A failed write that started after the read completed cannot be the source of the
+            // value.
+            let writer = self.history.op_label(writer);
             steps = vec![format!(
                 "The value appears in {writer}, but that operation started later and failed."
             )];
         }
-        let mut concerned = witness.ops.clone();
-        concerned.sort_unstable_by_key(|op| self.explainer.op(*op).call);
-        concerned.dedup();
-        let proof = self.proof(witness, &concerned, budget);
+        let mut involved = witness.ops.clone();
+        involved.sort_unstable_by_key(|op| self.explainer.op(*op).call);
+        involved.dedup();
+        let witness_ops = self.witness_ops(witness, &involved, budget);
         Violation {
             key: self.part.key,
             element: self.part.element,
-            kind: witness.kind.word(),
+            kind: witness.kind.as_str(),
             summary,
             steps,
-            ops: self.numbered(&concerned),
-            proof: self.numbered(&proof),
+            ops: self.history_indices(&involved),
+            witness: self.history_indices(&witness_ops),
         }
-        .labeled(self.history)
+        .with_label(self.history)
     }
 
-    /// Recorded operations that are not linearizable by themselves.
-    fn proof(
+    /// Returns a subset of the recorded operations that is not linearizable on its own.
+    fn witness_ops(
         &self,
-        witness: &Witness<OpOf<O>>,
-        concerned: &[u32],
+        witness: &Witness<ObjectOp<O>>,
+        involved: &[u32],
         budget: &Budget<'_>,
     ) -> Vec<u32> {
         let ops = &self.part.ops;
         let whole = Window {
             ops: (0..ops.len() as u32).collect(),
-            proof: ops.clone(),
-            starts: Vec::new(),
+            witness: ops.clone(),
+            start_states: Vec::new(),
         };
-        let fits = |window: &WindowOf<O>| {
-            budget.trial(|budget| is_linearizable(self.object, &window.proof, budget))
+        let check_window = |window: &ObjectWindow<O>| {
+            budget.run_trial(|budget| is_linearizable(self.object, &window.witness, budget))
         };
-        let mut calls: Vec<u32> = witness.proof.iter().map(|timed| timed.call).collect();
+        let mut calls: Vec<u32> = witness.subhistory.iter().map(|timed| timed.call).collect();
         calls.sort_unstable();
-        let proof = whole.only(|at| calls.binary_search(&ops[at].call).is_ok());
-        // A rule may prove a violation with weaker operations than were recorded, such as a log
-        // without some of its values. If the recorded operations are linearizable, others are not.
-        if fits(&proof) == Some(true) {
+        let subset = whole.filter(|at| calls.binary_search(&ops[at].call).is_ok());
+        // A fast path may build its witness from weakened operations, such as a log read with some
+        // values left out. If the recorded versions of those operations are linearizable, minimize
+        // the whole history instead.
+        if check_window(&subset) == Some(true) {
             return delta_debug(whole.ops.clone(), budget, |kept| {
-                fits(&whole.only(|at| kept.binary_search(&(at as u32)).is_ok())) == Some(false)
+                check_window(&whole.filter(|at| kept.binary_search(&(at as u32)).is_ok()))
+                    == Some(false)
             });
         }
-        if proof.ops.len() < ops.len() {
-            return proof.ops;
+        if subset.ops.len() < ops.len() {
+            return subset.ops;
         }
-        // Some rules need the whole history as proof.
-        without_unrelated(self.object, &whole, concerned, budget, |window| {
-            fits(window) == Some(false)
+        // Some fast paths return the whole history as their witness, so shrink it.
+        remove_unrelated(self.object, &whole, involved, budget, |window| {
+            check_window(window) == Some(false)
         })
         .ops
     }
 
-    /// Returns the reader of a value that only failed operations wrote, and the first of those.
-    fn failed_source(&self, witness: &Witness<OpOf<O>>) -> Option<(u32, u32, &OpOf<O>)> {
-        let (Kind::ThinAir | Kind::NeverPut, [op, ..]) = (witness.kind, &witness.ops[..]) else {
+    /// Detects a read of a value that only failed operations wrote. Returns the read's index in the
+    /// part, and the history index and parsed form of the first such write.
+    fn find_failed_writer(
+        &self,
+        witness: &Witness<ObjectOp<O>>,
+    ) -> Option<(u32, u32, &ObjectOp<O>)> {
+        let (AnomalyKind::ThinAirRead | AnomalyKind::UnexpectedValue, [op, ..]) =
+            (witness.kind, &witness.ops[..])
+        else {
             return None;
         };
-        let seen = self.object.reads(&self.explainer.op(*op).op).iter();
+        let seen = self.object.read_values(&self.explainer.op(*op).op).iter();
         let mut unwritten: FxHashSet<Val> = seen.copied().collect();
         let written = self.part.ops.iter();
-        for value in written.filter_map(|timed| self.object.writes(&timed.op)) {
+        for value in written.filter_map(|timed| self.object.written_value(&timed.op)) {
             unwritten.remove(&value);
         }
-        let wrote = |failed: &&(u32, OpOf<O>)| {
-            let written = self.object.writes(&failed.1);
+        let wrote = |failed: &&(u32, ObjectOp<O>)| {
+            let written = self.object.written_value(&failed.1);
             written.is_some_and(|value| unwritten.contains(&value))
         };
-        let (writer, did) = self.part.failed.iter().find(wrote)?;
-        Some((*op, *writer, did))
+        let (writer, write_op) = self.part.failed.iter().find(wrote)?;
+        Some((*op, *writer, write_op))
     }
 
-    /// An aborted read: the value was written by an operation that failed.
-    fn aborted_read(&self, op: u32, writer: u32, did: &OpOf<O>) -> Violation {
-        let failed = self.history.cite(writer);
-        let did = self.object.did(did, &self.history.values);
-        let mut ops = vec![writer, self.part.numbers[op as usize]];
+    /// Builds the violation for an aborted read, which observed a value that a failed operation
+    /// wrote.
+    fn explain_aborted_read(&self, op: u32, writer: u32, write_op: &ObjectOp<O>) -> Violation {
+        let failed = self.history.op_label(writer);
+        let description = self.object.describe_op(write_op, &self.history.values);
+        let mut ops = vec![writer, self.part.op_indices[op as usize]];
         ops.sort_unstable();
         Violation {
             key: self.part.key,
             element: self.part.element,
             kind: "aborted-read",
             summary: format!(
-                "{}, but that result depends on a failed operation ({failed}, which {did}).",
+                "{}, but that result depends on a failed operation ({failed}, which {description}).",
                 self.explainer.describe(op)
             ),
             steps: vec![format!(
                 "A failed operation must have no effect. If {failed} may have taken effect, it \
                  must be reported as indeterminate (`info`)."
             )],
-            proof: ops.clone(),
+            witness: ops.clone(),
             ops,
         }
-        .labeled(self.history)
+        .with_label(self.history)
     }
 
-    /// The violation that a search found: an operation that fits no order of those in the window.
-    pub(super) fn stuck(&self, stuck: u32, window: &WindowOf<O>) -> Violation {
+    /// Builds a violation from a failed search, in which no ordering of `window` can linearize the
+    /// operation `stuck`.
+    pub(super) fn explain_stuck_op(&self, stuck: u32, window: &ObjectWindow<O>) -> Violation {
         let mut steps = Vec::new();
-        let noun = self.object.noun();
+        let noun = self.object.type_name();
         let count = window.ops.len();
         if count > 1 {
             steps.push(format!(
                 "No valid ordering of these {count} operations is consistent with real time."
             ));
         }
-        if window.starts.is_empty() {
+        if window.start_states.is_empty() {
             let initial = self.object.model().initial();
-            let held = self.object.state(&initial, &self.history.values);
-            steps.extend(held.map(|held| format!("Initially, the {noun} {held}.")));
+            let state = self.object.describe_state(&initial, &self.history.values);
+            steps.extend(state.map(|held| format!("Initially, the {noun} {held}.")));
         } else if let Some(first) = window.ops.first() {
             steps.push(format!(
                 "This holds regardless of the {noun}'s state before {}.",
-                self.explainer.name(*first)
+                self.explainer.op_name(*first)
             ));
         }
         Violation {
@@ -172,30 +193,31 @@ impl<'a, O: Object> Evidence<'a, O> {
                 self.explainer.describe(stuck)
             ),
             steps,
-            ops: self.numbered(&[stuck]),
-            proof: self.numbered(&window.ops),
+            ops: self.history_indices(&[stuck]),
+            witness: self.history_indices(&window.ops),
         }
-        .labeled(self.history)
+        .with_label(self.history)
     }
 
-    /// The state of knowledge when the budget was used up.
-    pub(super) fn undecided(&self, stopped: Stopped) -> Undecided {
-        Undecided {
+    /// Summarizes the progress of a search that ran out of budget.
+    pub(super) fn explain_undecided(&self, stopped: SearchProgress) -> UndecidedObject {
+        UndecidedObject {
             key: self.part.key,
             element: self.part.element,
-            lacking: stopped.lacking,
-            fits_to_line: self.line_before(stopped.position),
+            exhausted: stopped.exhausted,
+            linearizable_to_line: self.line_before(stopped.position),
             last_line: self.line_before(NEVER),
-            explored: stopped.explored,
-            events: stopped.events,
-            standstill: stopped.standstill,
-            conditions: self.object.conditions(),
+            explored_events: stopped.explored,
+            total_events: stopped.events,
+            hotspot: stopped.hotspot,
+            verified_conditions: self.object.precheck_guarantees(),
         }
     }
 
-    /// The last line before a position.
+    /// Returns the line number of this object's last event before `position`, or 0 if there is
+    /// none.
     fn line_before(&self, position: u32) -> u32 {
-        let numbers = self.part.numbers.iter();
+        let numbers = self.part.op_indices.iter();
         let recorded = numbers.map(|n| &self.history.ops[*n as usize]);
         let lines = recorded.flat_map(|op| {
             let ret = (op.ret < position).then_some(op.ret_line);
@@ -204,10 +226,11 @@ impl<'a, O: Object> Evidence<'a, O> {
         lines.flatten().max().unwrap_or(0)
     }
 
-    fn numbered(&self, ops: &[u32]) -> Vec<u32> {
-        let numbers = ops.iter().map(|op| self.part.numbers[*op as usize]);
+    /// Maps indices in the part to indices in the history.
+    fn history_indices(&self, ops: &[u32]) -> Vec<u32> {
+        let numbers = ops.iter().map(|op| self.part.op_indices[*op as usize]);
         let mut numbers: Vec<u32> = numbers.collect();
-        // One recorded operation may consist of several: a drain.
+        // A recorded drain expands to several model operations.
         numbers.dedup();
         numbers
     }
@@ -220,7 +243,7 @@ mod tests {
     use crate::search::{Budget, Exhausted};
 
     #[test]
-    fn an_undecided_object_fits_up_to_a_line() {
+    fn undecided_object_reports_linearizable_prefix() {
         let mut lines = String::new();
         for n in 0..2_000 {
             let (f, value) = if n % 4 < 2 {
@@ -234,16 +257,16 @@ mod tests {
         }
         let (history, error) = read_json_lines(lines.as_bytes());
         assert_eq!(error, None);
-        let judgement = Budget::AMPLE.share(10_000, |budget| {
-            ModelKind::Register.judge(&Settings::default(), &history, budget)
+        let report = Budget::DEFAULT.with_step_limit(10_000, |budget| {
+            ModelKind::Register.check(&Settings::default(), &history, budget)
         });
-        let judgement = judgement.expect("a register");
-        let [undecided] = &judgement.undecided[..] else {
-            panic!("{judgement:?}");
+        let report = report.expect("a valid register history");
+        let [undecided] = &report.undecided[..] else {
+            panic!("{report:?}");
         };
-        assert_eq!(undecided.lacking, Exhausted::Steps);
+        assert_eq!(undecided.exhausted, Exhausted::Steps);
         assert_eq!(
-            (undecided.fits_to_line, undecided.last_line),
+            (undecided.linearizable_to_line, undecided.last_line),
             (1_017, 2_000)
         );
     }

@@ -1,139 +1,149 @@
-//! Sentences about the operations of a history.
+//! Helpers that describe operations in the explanation of a violation.
 
-use super::parts::Part;
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::timed::Timed;
+use super::parts::Subhistory;
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::timed::TimedOp;
 
-/// Describes the operations of one object, which are numbered from 0.
+/// Describes the operations on one object. Methods identify an operation by its zero-based index
+/// among those operations.
 pub struct Explainer<'a, O> {
     history: &'a History,
-    part: &'a Part<O>,
-    /// Describes what an operation did, as the predicate of a sentence.
-    did: Box<dyn Fn(&O) -> String + 'a>,
+    part: &'a Subhistory<O>,
+    /// Describes an operation as a past-tense verb phrase, such as `read 5`.
+    describe_op: Box<dyn Fn(&O) -> String + 'a>,
 }
 
 impl<'a, O> Explainer<'a, O> {
+    /// Creates an explainer for one part of `history`.
     pub(super) fn new(
         history: &'a History,
-        part: &'a Part<O>,
-        did: impl Fn(&O) -> String + 'a,
+        part: &'a Subhistory<O>,
+        describe_op: impl Fn(&O) -> String + 'a,
     ) -> Self {
         Self {
             history,
             part,
-            did: Box::new(did),
+            describe_op: Box::new(describe_op),
         }
     }
 
-    /// The interned values of the history.
+    /// Returns the interned values of the history.
     #[must_use]
-    pub fn values(&self) -> &'a Values {
+    pub fn values(&self) -> &'a ValueTable {
         &self.history.values
     }
 
-    /// A value as JSON.
+    /// Formats a value as JSON.
     #[must_use]
-    pub fn show(&self, value: Val) -> String {
-        self.history.values.show(value)
+    pub fn format_value(&self, value: Val) -> String {
+        self.history.values.display(value)
     }
 
-    /// The operation with this number.
+    /// Returns the operation at index `op`.
     #[must_use]
-    pub fn op(&self, op: u32) -> &'a Timed<O> {
+    pub fn op(&self, op: u32) -> &'a TimedOp<O> {
         &self.part.ops[op as usize]
     }
 
-    /// All operations of the object.
+    /// Returns all operations on the object.
     #[must_use]
-    pub fn ops(&self) -> &'a [Timed<O>] {
+    pub fn ops(&self) -> &'a [TimedOp<O>] {
         &self.part.ops
     }
 
-    pub(super) fn recorded(&self, op: u32) -> &'a Recorded {
-        &self.history.ops[self.part.numbers[op as usize] as usize]
+    /// Returns the history entry that the operation was parsed from.
+    pub(super) fn history_op(&self, op: u32) -> &'a Op {
+        &self.history.ops[self.part.op_indices[op as usize] as usize]
     }
 
-    /// `op 7`.
+    /// Returns the name by which messages refer to an operation, such as `op 7`.
     #[must_use]
-    pub fn name(&self, op: u32) -> String {
-        self.history.cite(self.part.numbers[op as usize])
+    pub fn op_name(&self, op: u32) -> String {
+        self.history.op_label(self.part.op_indices[op as usize])
     }
 
-    /// `process 3`, for anomalies that are about a process.
-    pub(super) fn process(&self, op: u32) -> String {
+    /// Returns the name of the process that invoked an operation, such as `process 3`.
+    pub(super) fn process_name(&self, op: u32) -> String {
         let process = self
             .history
             .processes
-            .get(self.recorded(op).process as usize);
-        let process = process.map(|process| self.show(*process));
+            .get(self.history_op(op).process as usize);
+        let process = process.map(|process| self.format_value(*process));
         format!("process {}", process.unwrap_or_default())
     }
 
-    /// `op 7 read 5 on n1`.
+    /// Describes an operation and its result, such as `op 7 read 5 on n1`.
     #[must_use]
     pub fn describe(&self, op: u32) -> String {
-        let (timed, number) = (self.op(op), self.part.numbers[op as usize]);
-        let clause = self.history.describe(number, &(self.did)(&timed.op));
+        let (timed, number) = (self.op(op), self.part.op_indices[op as usize]);
+        let clause = self
+            .history
+            .describe(number, &(self.describe_op)(&timed.op));
         match timed.is_indeterminate() {
             true => format!("{clause} (indeterminate)"),
             false => clause,
         }
     }
 
-    /// `op 7 read 5 and op 9 read 6`.
+    /// Describes several operations as a list, such as `op 7 read 5 and op 9 read 6`.
     pub(super) fn describe_all(&self, ops: &[u32]) -> String {
         let clauses: Vec<String> = ops.iter().map(|op| self.describe(*op)).collect();
-        crate::words::listed(&clauses)
+        crate::words::format_list(&clauses)
     }
 
-    /// `Op 7 read 5 on n1`.
+    /// Describes an operation for the start of a sentence, such as `Op 7 read 5 on n1`.
     #[must_use]
-    pub fn sentence(&self, op: u32) -> String {
-        capital(&self.describe(op))
+    pub fn describe_capitalized(&self, op: u32) -> String {
+        capitalize(&self.describe(op))
     }
 
-    /// Returns a sentence for each operation except the given ones, in the order of invocation.
-    pub(super) fn sentences(&self, ops: &[u32], except: &[u32]) -> Vec<String> {
-        let ops = self.by_call(ops).into_iter();
+    /// Returns one sentence for each operation that is not in `except`, in invocation order.
+    pub(super) fn describe_each(&self, ops: &[u32], except: &[u32]) -> Vec<String> {
+        let ops = self.sorted_by_call(ops).into_iter();
         let ops = ops.filter(|op| !except.contains(op));
-        ops.map(|op| format!("{}.", self.sentence(op))).collect()
+        ops.map(|op| format!("{}.", self.describe_capitalized(op)))
+            .collect()
     }
 
-    /// Returns the distinct operations in the order of invocation.
-    pub(super) fn by_call(&self, ops: &[u32]) -> Vec<u32> {
+    /// Returns the operations in invocation order, without duplicates.
+    pub(super) fn sorted_by_call(&self, ops: &[u32]) -> Vec<u32> {
         let mut ops = ops.to_vec();
         ops.sort_unstable_by_key(|op| (self.op(*op).call, *op));
         ops.dedup();
         ops
     }
 
-    /// `Op 5 completed before op 7 started.`
+    /// States the real-time order of two operations, such as `Op 5 completed before op 7 started.`
     #[must_use]
-    pub fn before(&self, first: u32, second: u32) -> String {
-        let (first, second) = (capital(&self.name(first)), self.name(second));
+    pub fn describe_order(&self, first: u32, second: u32) -> String {
+        let (first, second) = (capitalize(&self.op_name(first)), self.op_name(second));
         format!("{first} completed before {second} started.")
     }
 
-    /// `Op 5 wrote 1 and completed before op 7 started.`
+    /// Describes `first` and states that it precedes `second`, such as `Op 5 wrote 1 and completed
+    /// before op 7 started.`
     #[must_use]
-    pub fn did_before(&self, first: u32, second: u32) -> String {
-        let (first, second) = (self.sentence(first), self.name(second));
+    pub fn describe_with_order(&self, first: u32, second: u32) -> String {
+        let (first, second) = (self.describe_capitalized(first), self.op_name(second));
         format!("{first} and completed before {second} started.")
     }
 
-    /// Describes operations in the order of invocation, and notes which precede the next one.
-    pub(super) fn sequence(&self, ops: &[u32]) -> Vec<String> {
-        let ops = self.by_call(ops);
+    /// Describes operations in invocation order, noting each one that completed before the next
+    /// started.
+    pub(super) fn describe_sequence(&self, ops: &[u32]) -> Vec<String> {
+        let ops = self.sorted_by_call(ops);
         let sentence = |(at, op): (usize, &u32)| match ops.get(at + 1) {
-            Some(next) if self.op(*op).precedes(self.op(*next)) => self.did_before(*op, *next),
-            _ => format!("{}.", self.sentence(*op)),
+            Some(next) if self.op(*op).precedes(self.op(*next)) => {
+                self.describe_with_order(*op, *next)
+            }
+            _ => format!("{}.", self.describe_capitalized(*op)),
         };
         ops.iter().enumerate().map(sentence).collect()
     }
 
     /// States that these operations contradict each other.
     #[must_use]
-    pub fn together(&self, ops: &[u32]) -> String {
+    pub fn describe_conflict(&self, ops: &[u32]) -> String {
         let all = self.describe_all(ops);
         match ops {
             [_] => format!("{all}, which is impossible."),
@@ -142,8 +152,8 @@ impl<'a, O> Explainer<'a, O> {
     }
 }
 
-/// Capitalizes a sentence.
-pub(super) fn capital(sentence: &str) -> String {
+/// Converts the first character of a string to uppercase.
+pub(super) fn capitalize(sentence: &str) -> String {
     let mut letters = sentence.chars();
     letters.next().map_or_else(String::new, |first| {
         first.to_uppercase().chain(letters).collect()

@@ -1,20 +1,21 @@
-//! What a system guarantees to its clients, and whether a history keeps it.
+//! Consistency guarantees, each of which pairs a model with a consistency level.
 
-use super::outcome::{Judgement, UnsupportedOp};
-use super::replicated::set::Conflict;
-use super::replicated::{by_key, counter, grow_set, register, set};
-use super::{ModelKind, Settings, level_report, transactions};
+use super::outcome::{Report, UnsupportedOp};
+use super::replicated::set::ConflictPolicy;
+use super::replicated::{check_each_key, counter, grow_set, register, set};
+use super::{ModelKind, Settings, build_level_report, transactions};
 use crate::EventKind;
 use crate::levels::{Isolation, Level};
 use crate::recorded::{History, Val};
 use crate::search::Budget;
 
-/// Maximum number of steps to find out whether copies have converged, which is asked again and
-/// again.
-const CONVERGENCE_STEPS: u64 = 10_000_000;
+/// Maximum number of steps for one convergence check. The limit is low because callers poll for
+/// convergence.
+const MAX_CONVERGENCE_STEPS: u64 = 10_000_000;
 
-/// The levels of transactions. Linearizable ones are strict serializable.
-const OF_TRANSACTIONS: [Level; Isolation::ALL.len() + 1] = {
+/// The levels that transactional models support. For them, `Linearizable` means strict
+/// serializable.
+const TRANSACTION_LEVELS: [Level; Isolation::ALL.len() + 1] = {
     let (mut all, mut at) = ([Level::Linearizable; Isolation::ALL.len() + 1], 0);
     while at < Isolation::ALL.len() {
         all[at] = Level::Isolation(Isolation::ALL[at]);
@@ -23,22 +24,22 @@ const OF_TRANSACTIONS: [Level; Isolation::ALL.len() + 1] = {
     all
 };
 
-/// A data type at a level of consistency: "a set, eventually consistent".
+/// A data type at a consistency level, such as an eventually consistent set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Guarantee {
-    /// How a single copy of the data behaves.
+    /// The sequential specification of the data type.
     pub model: ModelKind,
-    /// How closely the replicated system resembles that single copy.
+    /// The consistency level that the replicated system must provide.
     pub level: Level,
 }
 
 impl Guarantee {
-    /// The levels at which histories of a model can be judged.
+    /// Returns the consistency levels at which a model can be checked.
     #[must_use]
-    pub fn levels(model: ModelKind) -> &'static [Level] {
+    pub fn supported_levels(model: ModelKind) -> &'static [Level] {
         match model {
             model if model.has_levels() => &Level::ALL,
-            model if model.is_transactional() => &OF_TRANSACTIONS,
+            model if model.is_transactional() => &TRANSACTION_LEVELS,
             ModelKind::GSet
             | ModelKind::Counter
             | ModelKind::Set
@@ -49,41 +50,46 @@ impl Guarantee {
         }
     }
 
-    /// Checks that histories of the model can be judged at the level.
+    /// Validates that the model supports the consistency level.
     ///
     /// # Errors
-    /// A sentence with the levels that the model has.
-    pub fn check(self) -> Result<(), String> {
-        let known = Self::levels(self.model);
-        if known.contains(&self.level) {
+    ///
+    /// Returns a message that lists the supported levels.
+    pub fn validate(self) -> Result<(), String> {
+        let supported = Self::supported_levels(self.model);
+        if supported.contains(&self.level) {
             return Ok(());
         }
-        let known: Vec<String> = known.iter().map(|level| level.word().to_owned()).collect();
-        let (model, level) = (self.model.word(), self.level.word());
-        let known = known.join(", ");
+        let supported: Vec<String> = supported
+            .iter()
+            .map(|level| level.as_str().to_owned())
+            .collect();
+        let (model, level) = (self.model.as_str(), self.level.as_str());
+        let supported = supported.join(", ");
         Err(format!(
-            "the {model} model does not support {level} (supported: {known})"
+            "the {model} model does not support {level} (supported: {supported})"
         ))
     }
 
-    /// Judges a history. One in which no operation succeeded is never valid.
+    /// Checks a history against this guarantee. A history in which no operation succeeded is never
+    /// valid.
     ///
-    /// Takes the time of a near-linear rule where one applies, and of a search otherwise, which the
-    /// budget bounds.
+    /// Uses a near-linear fast path if one applies, and a search bounded by `budget` otherwise.
     ///
     /// # Errors
-    /// When the model has no such operation.
-    pub fn judge(
+    ///
+    /// Fails if the history contains an operation that the model does not support.
+    pub fn check(
         self,
         settings: &Settings,
         history: &History,
         budget: &Budget<'_>,
-    ) -> Result<Judgement, UnsupportedOp> {
-        let mut judgement = self.dispatch(settings, history, budget)?;
-        if !history.ops.iter().any(|op| op.end == EventKind::Ok) {
-            judgement.doubt = Some("Nothing was checked: no operation succeeded.".to_owned());
+    ) -> Result<Report, UnsupportedOp> {
+        let mut report = self.dispatch(settings, history, budget)?;
+        if !history.ops.iter().any(|op| op.outcome == EventKind::Ok) {
+            report.unknown_reason = Some("Nothing was checked: no operation succeeded.".to_owned());
         }
-        Ok(judgement)
+        Ok(report)
     }
 
     fn dispatch(
@@ -91,58 +97,68 @@ impl Guarantee {
         settings: &Settings,
         history: &History,
         budget: &Budget<'_>,
-    ) -> Result<Judgement, UnsupportedOp> {
-        let registers = |part: &History| register::judge(part, self.model, settings.initial);
+    ) -> Result<Report, UnsupportedOp> {
+        let registers = |part: &History| register::check(part, self.model, settings.initial);
         let has_final_reads = || history.origins.iter().any(|origin| origin.is_final);
-        let judgement = match (self.model, self.level) {
+        let report = match (self.model, self.level) {
             (model, Level::Isolation(level)) if model.is_transactional() => {
-                transactions::judge(model, level, history)?
+                transactions::check(model, level, history)?
             }
-            (model, Level::Linearizable) => return model.judge(settings, history, budget),
-            (ModelKind::Counter, _) => by_key(history, counter::judge)?,
-            (ModelKind::GSet, _) => by_key(history, grow_set::judge)?,
-            (ModelKind::Set, _) => by_key(history, |part| set::judge(part, Conflict::EitherWins))?,
-            (ModelKind::OrSet, _) => by_key(history, |part| set::judge(part, Conflict::AddWins))?,
-            (ModelKind::MvRegister | ModelKind::LwwRegister, _) => by_key(history, registers)?,
+            (model, Level::Linearizable) => return model.check(settings, history, budget),
+            (ModelKind::Counter, _) => check_each_key(history, counter::check)?,
+            (ModelKind::GSet, _) => check_each_key(history, grow_set::check)?,
+            (ModelKind::Set, _) => {
+                check_each_key(history, |part| set::check(part, ConflictPolicy::EitherWins))?
+            }
+            (ModelKind::OrSet, _) => {
+                check_each_key(history, |part| set::check(part, ConflictPolicy::AddWins))?
+            }
+            (ModelKind::MvRegister | ModelKind::LwwRegister, _) => {
+                check_each_key(history, registers)?
+            }
             (model, Level::Eventual) if model.has_levels() && has_final_reads() => {
-                by_key(history, registers)?
+                check_each_key(history, registers)?
             }
             (model, level) if model.has_levels() => {
-                let linearizable = model.judge(settings, history, budget)?;
-                let report = level_report(history, settings, Some(level), budget)?;
-                report.judgement(level, linearizable)
+                let linearizable = model.check(settings, history, budget)?;
+                let levels = build_level_report(history, settings, Some(level), budget)?;
+                levels.into_report(level, linearizable)
             }
             (model, level) => {
-                let doubt = format!(
+                let reason = format!(
                     "The {} model does not support the consistency level {}.",
-                    model.word(),
-                    level.word()
+                    model.as_str(),
+                    level.as_str()
                 );
-                Judgement {
-                    doubt: Some(doubt),
-                    ..Judgement::default()
+                Report {
+                    unknown_reason: Some(reason),
+                    ..Report::default()
                 }
             }
         };
-        Ok(Judgement {
+        Ok(Report {
             level: self.level,
-            ..judgement
+            ..report
         })
     }
 
-    /// Whether waiting longer cannot improve the judgement: the copies of a replicated object agree
-    /// and lack nothing, or nothing is replicated late.
+    /// Returns whether the replicas agree and have all updates, so that waiting longer cannot
+    /// improve the verdict. Always returns `true` for levels other than eventual consistency.
     #[must_use]
     pub fn has_converged(self, settings: &Settings, history: &History) -> bool {
-        let is_one = || history.ops.iter().all(|op| op.key == Val::NULL);
+        let is_single_object = || history.ops.iter().all(|op| op.key == Val::NULL);
         match (self.model, self.level) {
-            (ModelKind::Counter, Level::Eventual) if is_one() => counter::has_converged(history),
-            (ModelKind::GSet, Level::Eventual) if is_one() => grow_set::has_converged(history),
+            (ModelKind::Counter, Level::Eventual) if is_single_object() => {
+                counter::has_converged(history)
+            }
+            (ModelKind::GSet, Level::Eventual) if is_single_object() => {
+                grow_set::has_converged(history)
+            }
             (_, Level::Eventual) => {
-                let judge = |budget: &Budget<'_>| self.judge(settings, history, budget);
-                // Whether copies differ is found without a search.
-                let judged = Budget::AMPLE.share(CONVERGENCE_STEPS, judge);
-                judged.is_ok_and(|judgement| judgement.violations.is_empty())
+                let check = |budget: &Budget<'_>| self.check(settings, history, budget);
+                // Divergence is detected without a search, so a small budget is enough.
+                let result = Budget::DEFAULT.with_step_limit(MAX_CONVERGENCE_STEPS, check);
+                result.is_ok_and(|report| report.violations.is_empty())
             }
             _ => true,
         }

@@ -1,49 +1,60 @@
-//! Linearizability without evidence.
+//! A yes-or-no linearizability check that does not build a report.
 
-use super::object::{Object, OpOf};
+use super::object::{Object, ObjectOp};
 use crate::recorded::Val;
-use crate::rules::{Kind, Ruling, Witness};
-use crate::search::{Budget, Found, search};
-use crate::timed::Timed;
+use crate::rules::{AnomalyKind, FastPathResult, Witness};
+use crate::search::{Budget, SearchResult, search};
+use crate::timed::TimedOp;
 
-/// Whether these operations, sorted by their calls, are linearizable. Returns nothing if the budget
-/// does not suffice.
+/// Returns whether `ops` is linearizable, or `None` if the budget runs out. `ops` must be sorted by
+/// invocation.
 pub(super) fn is_linearizable<O: Object>(
     object: &O,
-    ops: &[Timed<OpOf<O>>],
+    ops: &[TimedOp<ObjectOp<O>>],
     budget: &Budget<'_>,
 ) -> Option<bool> {
-    if let Some(ruling) = object.rule(ops, false) {
-        return Some(matches!(ruling, Ruling::Linearizable(_)));
+    if let Some(result) = object.fast_path(ops, false) {
+        return Some(matches!(result, FastPathResult::Linearizable(_)));
     }
-    if broken(object, ops).is_some() {
+    if run_prechecks(object, ops).is_some() {
         return Some(false);
     }
     match search(object.model(), ops, budget, false) {
-        Found::Linearizable(_) => Some(true),
-        Found::Impossible { .. } => Some(false),
-        Found::Undecided { .. } => None,
+        SearchResult::Linearizable(_) => Some(true),
+        SearchResult::NotLinearizable { .. } => Some(false),
+        SearchResult::Undecided { .. } => None,
     }
 }
 
-/// Looks for the violation of a necessary condition, which a search might need very long to find.
-pub(super) fn broken<O: Object>(
+/// Tests cheap necessary conditions for linearizability, whose violations a search could take very
+/// long to find. Returns the name of the violated condition and a witness.
+pub(super) fn run_prechecks<O: Object>(
     object: &O,
-    ops: &[Timed<OpOf<O>>],
-) -> Option<(&'static str, Witness<OpOf<O>>)> {
-    let thin_air = || Some(("values", thin_air_read(object, ops)?));
-    thin_air().or_else(|| object.broken(ops))
+    ops: &[TimedOp<ObjectOp<O>>],
+) -> Option<(&'static str, Witness<ObjectOp<O>>)> {
+    let thin_air = || Some(("values", find_thin_air_read(object, ops)?));
+    thin_air().or_else(|| object.precheck(ops))
 }
 
-/// The first thin-air read: it saw a value that no operation wrote.
-fn thin_air_read<O: Object>(object: &O, ops: &[Timed<OpOf<O>>]) -> Option<Witness<OpOf<O>>> {
-    let written = ops.iter().filter_map(|timed| object.writes(&timed.op));
+/// Finds the first thin-air read, which observed a value that no operation wrote.
+fn find_thin_air_read<O: Object>(
+    object: &O,
+    ops: &[TimedOp<ObjectOp<O>>],
+) -> Option<Witness<ObjectOp<O>>> {
+    let written = ops
+        .iter()
+        .filter_map(|timed| object.written_value(&timed.op));
     let written: rustc_hash::FxHashSet<Val> = written.collect();
-    let is_thin_air = |op: &OpOf<O>| object.reads(op).iter().any(|seen| !written.contains(seen));
+    let is_thin_air = |op: &ObjectOp<O>| {
+        object
+            .read_values(op)
+            .iter()
+            .any(|seen| !written.contains(seen))
+    };
     let thin_air = ops.iter().position(|timed| is_thin_air(&timed.op))?;
     Some(Witness {
-        kind: Kind::ThinAir,
+        kind: AnomalyKind::ThinAirRead,
         ops: vec![thin_air as u32],
-        proof: vec![ops[thin_air].clone()],
+        subhistory: vec![ops[thin_air].clone()],
     })
 }

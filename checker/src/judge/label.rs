@@ -5,31 +5,31 @@ use crate::recorded::{History, Val};
 
 impl Violation {
     /// Prefixes the summary with the anomaly's label and the object: `Stale read on key 1: `.
-    pub(super) fn labeled(self, history: &History) -> Self {
+    pub(super) fn with_label(self, history: &History) -> Self {
         let key = self.key;
-        self.labeled_on(key, history)
+        self.with_label_for_key(key, history)
     }
 
-    /// Prefixes the summary like [`Self::labeled`], but names the given key.
-    pub(super) fn labeled_on(mut self, key: Val, history: &History) -> Self {
-        let mut head = label(self.kind).to_owned();
+    /// Prefixes the summary like [`Self::with_label`], but names the given key.
+    pub(super) fn with_label_for_key(mut self, key: Val, history: &History) -> Self {
+        let mut prefix = anomaly_label(self.kind).to_owned();
         if key != Val::NULL {
-            head += &format!(" on key {}", history.values.show(key));
+            prefix += &format!(" on key {}", history.values.display(key));
         }
         if self.element != Val::NULL {
-            let element = history.values.show(self.element);
-            head += &match key {
+            let element = history.values.display(self.element);
+            prefix += &match key {
                 Val::NULL => format!(" (element {element})"),
                 _ => format!(", element {element}"),
             };
         }
-        self.summary = format!("{head}: {}", self.summary);
+        self.summary = format!("{prefix}: {}", self.summary);
         self
     }
 }
 
-/// Returns the label for an anomaly id.
-fn label(kind: &str) -> &str {
+/// Returns the human-readable label for an anomaly ID. An unknown ID is returned unchanged.
+fn anomaly_label(kind: &str) -> &str {
     match kind {
         "aborted-read" => "Aborted read",
         "altered-txn" => "Altered transaction",
@@ -81,7 +81,7 @@ mod tests {
     use crate::search::Budget;
 
     #[test]
-    fn the_anomaly_of_a_run_names_the_key_at_every_consistency_level() {
+    fn summary_names_key_at_every_level() {
         let ops = [
             ("write", 1),
             ("read", 1),
@@ -103,8 +103,10 @@ mod tests {
         for level in [Level::Linearizable, Level::Regular, Level::MonotonicReads] {
             let model = ModelKind::Kv;
             let guarantee = Guarantee { model, level };
-            let judged = guarantee.judge(&Settings::default(), &history, &Budget::AMPLE);
-            let result = judged.expect("a register").into_check("kv", &history);
+            let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);
+            let result = report
+                .expect("a valid register history")
+                .into_check_result("kv", &history);
             let summary = &result.anomalies[0].summary;
             let expected = r#"Stale read on key "x": op 9 read 1 on n1, "#;
             assert!(summary.starts_with(expected), "{level:?}: {summary}");

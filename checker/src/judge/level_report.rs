@@ -1,105 +1,108 @@
-//! The consistency levels of a history of registers.
+//! Reports which consistency levels a register history satisfies.
 
 use std::collections::BTreeMap;
 
-use super::explainer::capital;
+use super::explainer::capitalize;
 use super::model_kind::Settings;
 use super::objects::FailedCas;
-use super::outcome::{Judgement, UnsupportedOp, Violation};
-use super::registers_by_session::{accesses, describe};
+use super::outcome::{Report, UnsupportedOp, Violation};
+use super::registers_by_session::{describe_access, parse_accesses};
 use crate::budget::{Budget, Exhausted};
 use crate::levels::{
-    Level, NotUnique, Report, SessionOp, Staleness, Standing, Why, Witness, judge, judge_some,
-    staleness,
+    ConsistencyReport, DuplicateWriteError, Level, LevelStatus, SessionOp, Staleness,
+    UnknownReason, Witness, check_all, check_selected, measure_staleness,
 };
 use crate::recorded::{History, Val};
 
 /// The results for all consistency levels.
 #[derive(Debug, Clone, Default)]
 pub struct LevelReport {
-    /// The levels, stronger ones before those that they imply.
+    /// The result for each level. Each level comes before the weaker levels that it implies.
     pub levels: Vec<LevelResult>,
-    /// The levels that hold and are not implied by others that do.
+    /// The satisfied levels that no other satisfied level implies.
     pub strongest: Vec<Level>,
-    /// How stale reads are. Durations need a history with times.
+    /// Statistics on stale reads. Durations are available only if the history has timestamps.
     pub staleness: Option<Staleness>,
-    /// Why no level was judged, if so.
-    pub unknown: Option<String>,
+    /// The reason why no level could be checked, if that is the case.
+    pub unknown_reason: Option<String>,
 }
 
 /// The result for one consistency level.
 #[derive(Debug, Clone)]
 pub struct LevelResult {
-    /// The level.
+    /// The consistency level that was checked.
     pub level: Level,
-    /// Whether the history satisfies the level, if that is known.
+    /// Whether the history satisfies the level, or `None` if that is unknown.
     pub holds: Option<bool>,
-    /// Why it does not.
+    /// The violation, if the history does not satisfy the level.
     pub violation: Option<Violation>,
-    /// Why it is unknown.
-    pub unknown: Option<String>,
+    /// The reason why the result is unknown, if it is.
+    pub unknown_reason: Option<String>,
 }
 
 impl LevelReport {
-    /// The result for one level.
+    /// Returns the result for `level`, if it was checked.
     #[must_use]
     pub fn level(&self, level: Level) -> Option<&LevelResult> {
         self.levels.iter().find(|result| result.level == level)
     }
 
-    /// The judgement by one level, given that by the strongest one.
-    pub(super) fn judgement(self, level: Level, linearizable: Judgement) -> Judgement {
+    /// Builds the report for `level`, reusing the statistics of the linearizability report.
+    pub(super) fn into_report(self, level: Level, linearizable: Report) -> Report {
         let result = self.level(level);
         let holds = result.and_then(|result| result.holds);
         let violation = result.and_then(|result| result.violation.clone());
-        let unknown = result.and_then(|result| result.unknown.as_ref());
-        let doubt = || {
-            let why = unknown.or(self.unknown.as_ref());
-            let why = why.map_or_else(String::new, |why| format!(": {why}"));
+        let unknown = result.and_then(|result| result.unknown_reason.as_ref());
+        let unknown_message = || {
+            let reason = unknown.or(self.unknown_reason.as_ref());
+            let reason = reason.map_or_else(String::new, |why| format!(": {why}"));
             format!(
-                "Could not determine whether the history is {}{why}.",
+                "Could not determine whether the history is {}{reason}.",
                 level.adjective()
             )
         };
-        let doubt = (holds.is_none() && linearizable.judged > 0).then(doubt);
-        Judgement {
-            objects: 1,
+        let unknown_reason =
+            (holds.is_none() && linearizable.checked_ops > 0).then(unknown_message);
+        Report {
+            object_count: 1,
             violations: violation.into_iter().collect(),
             undecided: Vec::new(),
             methods: BTreeMap::new(),
-            doubt,
+            unknown_reason,
             levels: Some(self),
             ..linearizable
         }
     }
 }
 
-/// Maximum number of steps for all levels, unless one is asked for: a constant, and steps for each
-/// operation. Some levels take unbounded time, and are seldom needed.
-const STEPS: u64 = 60_000_000;
-const STEPS_EACH: u64 = 300;
+/// The fixed part of the step limit for levels that were not requested. Some levels are very
+/// expensive to decide and are rarely needed.
+const BASE_STEPS: u64 = 60_000_000;
+/// The steps added to `BASE_STEPS` for each operation.
+const STEPS_PER_OP: u64 = 300;
 
-/// Judges a history of registers by all levels, with a small part of the budget. The level that is
-/// `asked` for may use all of it.
+/// Checks a register history at every consistency level, using a small part of the budget. The
+/// `requested` level may use the whole budget.
 ///
-/// The levels assume that a failed compare-and-set had no effect. If the settings say that it found
-/// another value, a history that contains one has no known levels.
+/// The level checks assume that a failed compare-and-set had no effect. If the settings treat it as
+/// having observed a different value, and the history contains one, all levels are unknown.
 ///
-/// Takes the time that [`crate::levels::judge`] takes.
+/// See [`crate::levels::check_all`] for the time complexity.
 ///
 /// # Errors
-/// When an operation is not one of a register.
-pub fn level_report(
+///
+/// Fails if the history contains an operation that registers do not support.
+pub fn build_level_report(
     history: &History,
     settings: &Settings,
-    asked: Option<Level>,
+    requested: Option<Level>,
     budget: &Budget<'_>,
 ) -> Result<LevelReport, UnsupportedOp> {
     let initial = settings.initial;
-    let accesses = accesses(history)?;
-    if settings.failed_cas == FailedCas::FoundAnother && accesses.have_failed_cas {
+    let accesses = parse_accesses(history)?;
+    if settings.failed_cas == FailedCas::Mismatch && accesses.has_failed_cas {
         return Ok(LevelReport {
-            unknown: Some(
+            unknown_reason: Some(
                 "weaker consistency levels cannot be checked with --failed-cas-found-another"
                     .to_owned(),
             ),
@@ -107,125 +110,137 @@ pub fn level_report(
         });
     }
     let ops = &accesses.ops;
-    let steps = STEPS + STEPS_EACH * ops.len() as u64;
-    let mut report = match budget.share(steps, |budget| judge(initial, ops, budget)) {
+    let steps = BASE_STEPS + STEPS_PER_OP * ops.len() as u64;
+    let mut report = match budget.with_step_limit(steps, |budget| check_all(initial, ops, budget)) {
         Ok(report) => report,
         Err(repeated) => {
             return Ok(LevelReport {
-                unknown: Some(not_unique(history, &accesses.numbers, &repeated)),
+                unknown_reason: Some(describe_duplicate_write(
+                    history,
+                    &accesses.op_indices,
+                    &repeated,
+                )),
                 ..LevelReport::default()
             });
         }
     };
-    if let Some(level) = asked
-        && let Standing::Unknown(Why::Exhausted(_)) = report.standing(level)
-        && let Ok(more) = judge_some(initial, ops, &[level], budget)
+    if let Some(level) = requested
+        && let LevelStatus::Unknown(UnknownReason::Exhausted(_)) = report.status(level)
+        && let Ok(more) = check_selected(initial, ops, &[level], budget)
     {
-        report.learn(more);
+        report.merge(more);
     }
     let times = |number: &u32| {
         let op = &history.ops[*number as usize];
         (op.call_ns, op.ret_ns)
     };
-    let times: Vec<(u64, u64)> = accesses.numbers.iter().map(times).collect();
+    let times: Vec<(u64, u64)> = accesses.op_indices.iter().map(times).collect();
     Ok(LevelReport {
-        levels: levels(history, &accesses.numbers, ops, &report),
+        levels: level_results(history, &accesses.op_indices, ops, &report),
         strongest: report.strongest(),
-        staleness: staleness(initial, ops, &times).ok().flatten(),
-        unknown: None,
+        staleness: measure_staleness(initial, ops, &times).ok().flatten(),
+        unknown_reason: None,
     })
 }
 
-fn levels(
+fn level_results(
     history: &History,
     numbers: &[u32],
     ops: &[SessionOp<Val>],
-    report: &Report<Val>,
+    report: &ConsistencyReport<Val>,
 ) -> Vec<LevelResult> {
-    let level = |(level, standing): (Level, &Standing<Val>)| {
+    let level = |(level, standing): (Level, &LevelStatus<Val>)| {
         let (holds, violation, unknown) = match standing {
-            Standing::Holds => (Some(true), None, None),
-            Standing::Broken(witness) => {
-                let violation = violation(history, numbers, ops, witness);
+            LevelStatus::Holds => (Some(true), None, None),
+            LevelStatus::Violated(witness) => {
+                let violation = build_violation(history, numbers, ops, witness);
                 (Some(false), Some(violation), None)
             }
-            Standing::Unknown(why) => (None, None, Some(unknown_reason(level, *why))),
+            LevelStatus::Unknown(reason) => (None, None, Some(describe_unknown(level, *reason))),
         };
         LevelResult {
             level,
             holds,
             violation,
-            unknown,
+            unknown_reason: unknown,
         }
     };
-    report.standings().map(level).collect()
+    report.statuses().map(level).collect()
 }
 
-fn violation(
+fn build_violation(
     history: &History,
     numbers: &[u32],
     ops: &[SessionOp<Val>],
     witness: &Witness<Val>,
 ) -> Violation {
-    // A single key is named once, in the label.
+    // If all operations have the same key, name it once in the label rather than in each step.
     let mut keys = witness
         .ops
         .iter()
         .map(|op| history.ops[numbers[*op as usize] as usize].key);
     let key = keys.next().filter(|first| keys.all(|key| key == *first));
-    let name = |op: u32| history.cite(numbers[op as usize]);
+    let name = |op: u32| history.op_label(numbers[op as usize]);
     let clause = |op: u32| {
         let (number, timed) = (numbers[op as usize], &ops[op as usize].timed);
-        describe(history, number, timed, key.is_none())
+        describe_access(history, number, timed, key.is_none())
     };
     let steps = witness.steps.iter();
-    let mut steps: Vec<String> = steps.map(|step| step.sentence(name, clause)).collect();
+    let mut steps: Vec<String> = steps.map(|step| step.message(name, clause)).collect();
     let summary = steps.pop().unwrap_or_default();
-    let steps = steps.iter().map(|step| capital(step)).collect();
-    // They are sorted by their calls.
+    let steps = steps.iter().map(|step| capitalize(step)).collect();
+    // `ops` is sorted by invocation.
     let at = |call: u32| ops.binary_search_by_key(&call, |op| op.timed.call).ok();
-    let in_proof = |op: &SessionOp<Val>| Some(numbers[at(op.timed.call)?]);
+    let history_index = |op: &SessionOp<Val>| Some(numbers[at(op.timed.call)?]);
     let sorted = |mut ops: Vec<u32>| {
         ops.sort_unstable();
         ops.dedup();
         ops
     };
-    let concerned = witness.ops.iter().map(|op| numbers[*op as usize]);
-    let concerned = sorted(concerned.collect());
-    let proof = witness.proof.iter().filter_map(in_proof);
+    let involved = witness.ops.iter().map(|op| numbers[*op as usize]);
+    let involved = sorted(involved.collect());
+    let witness_ops = witness.subhistory.iter().filter_map(history_index);
     Violation {
         key: Val::NULL,
         element: Val::NULL,
-        kind: witness.flaw.word(),
+        kind: witness.anomaly.as_str(),
         summary,
         steps,
-        proof: sorted(proof.chain(concerned.iter().copied()).collect()),
-        ops: concerned,
+        witness: sorted(witness_ops.chain(involved.iter().copied()).collect()),
+        ops: involved,
     }
-    .labeled_on(key.unwrap_or(Val::NULL), history)
+    .with_label_for_key(key.unwrap_or(Val::NULL), history)
 }
 
-fn unknown_reason(level: Level, why: Why) -> String {
-    match why {
-        Why::Exhausted(Exhausted::Steps) => {
-            format!("{} (--level {})", Exhausted::Steps.reason(), level.word())
+fn describe_unknown(level: Level, reason: UnknownReason) -> String {
+    match reason {
+        UnknownReason::Exhausted(Exhausted::Steps) => {
+            format!("{} (--level {})", Exhausted::Steps.reason(), level.as_str())
         }
-        Why::Exhausted(lacking) => lacking.reason().to_owned(),
-        Why::NotShown => "there are not enough reads after the last writes".to_owned(),
-        Why::NoRule => "the checker cannot decide this kind of history".to_owned(),
+        UnknownReason::Exhausted(resource) => resource.reason().to_owned(),
+        UnknownReason::InsufficientReads => {
+            "there are not enough reads after the last writes".to_owned()
+        }
+        UnknownReason::NotChecked => "the checker cannot decide this kind of history".to_owned(),
     }
 }
 
-fn not_unique(history: &History, numbers: &[u32], repeated: &NotUnique<Val>) -> String {
+fn describe_duplicate_write(
+    history: &History,
+    numbers: &[u32],
+    repeated: &DuplicateWriteError<Val>,
+) -> String {
     let ops = repeated.ops.iter().flatten();
-    let ops: Vec<String> = ops.map(|op| history.cite(numbers[*op as usize])).collect();
+    let ops: Vec<String> = ops
+        .map(|op| history.op_label(numbers[*op as usize]))
+        .collect();
     let problem = match ops.len() {
         1 => "is the initial value and was also written",
         _ => "was written more than once",
     };
     format!(
         "reads cannot be matched to writes, because {} {problem} ({})",
-        history.values.show(repeated.value),
+        history.values.display(repeated.value),
         ops.join(" and ")
     )
 }

@@ -1,83 +1,89 @@
-//! Makes a set of operations that is not linearizable minimal, by [`delta_debug`].
+//! Minimizes a non-linearizable set of operations with [`delta_debug`].
 //!
-//! Not every operation may be removed: without the write of a value its reads would be impossible
-//! for that reason alone. The rest must be impossible whether the removed operations took effect or
-//! not:
+//! Not every removal is sound. For example, removing a write would make the reads of its value
+//! invalid for an unrelated reason. The remaining operations must be non-linearizable whether or
+//! not the removed ones took effect, which allows these removals:
 //!
-//! - all operations on one value are removed together, if no others depend on them;
-//! - a read can be removed;
-//! - any other operation is removed if it makes no difference whether and when it took effect after
-//!   its call, and if no remaining read needs it.
+//! - All operations on one value, together, if no other operation depends on them.
+//! - Any read.
+//! - Any other operation that no remaining read needs, if the violation persists when that
+//!   operation is treated as indeterminate.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::is_linearizable::broken;
-use super::object::{Object, OpOf, StateOf};
-use super::window::{Window, is_impossible};
+use super::is_linearizable::run_prechecks;
+use super::object::{Object, ObjectOp, ObjectState};
+use super::window::{Window, is_non_linearizable};
 use crate::delta_debug::delta_debug;
 use crate::model::{Model, Role};
 use crate::recorded::Val;
 use crate::search::Budget;
 use crate::timed::NEVER;
 
-/// Maximum size of a window from which single operations are removed. Larger ones need long
-/// searches.
+/// Maximum window size for removing operations one by one. Larger windows take too long to search.
 const MAX_OPS: usize = 60;
 
-/// A window of a history of such objects.
-pub(super) type WindowOf<O> = Window<StateOf<O>, OpOf<O>>;
+/// A window over the states and operations of the object type `O`.
+pub(super) type ObjectWindow<O> = Window<ObjectState<O>, ObjectOp<O>>;
 
-/// The window without unneeded operations. Keeps `stuck`, which cannot be linearized.
+/// Removes the operations that are not needed to show the violation. Always keeps `stuck`, the
+/// operation that cannot be linearized.
 pub(super) fn minimize<O: Object>(
     object: &O,
-    window: &WindowOf<O>,
+    window: &ObjectWindow<O>,
     stuck: u32,
     budget: &Budget<'_>,
-) -> WindowOf<O> {
-    let is_impossible =
-        |window: &WindowOf<O>| budget.trial(|budget| is_impossible(object.model(), window, budget));
-    let window = without_unrelated(object, window, &[stuck], budget, is_impossible);
+) -> ObjectWindow<O> {
+    let fails = |window: &ObjectWindow<O>| {
+        budget.run_trial(|budget| is_non_linearizable(object.model(), window, budget))
+    };
+    let window = remove_unrelated(object, window, &[stuck], budget, fails);
     if window.ops.len() > MAX_OPS {
         return window;
     }
-    // Values that are read in the window may have been written before it.
-    let met_conditions = broken(object, &window.proof).is_none();
-    let only = |kept: &[u32]| window.only(|at| kept.contains(&window.ops[at]));
+    // The window may already fail the prechecks, because it can read values written before it
+    // starts.
+    let passes_prechecks = run_prechecks(object, &window.witness).is_none();
+    let only = |kept: &[u32]| window.filter(|at| kept.contains(&window.ops[at]));
     let kept = delta_debug(window.ops.clone(), budget, |kept| {
-        if !kept.contains(&stuck) || met_conditions && broken(object, &only(kept).proof).is_some() {
+        if !kept.contains(&stuck)
+            || passes_prechecks && run_prechecks(object, &only(kept).witness).is_some()
+        {
             return false;
         }
-        let mut with_removed = window
-            .only(|at| kept.contains(&window.ops[at]) || !observes(object, &window.proof[at].op));
-        for (op, timed) in with_removed.ops.iter().zip(&mut with_removed.proof) {
+        let mut with_removed = window.filter(|at| {
+            kept.contains(&window.ops[at]) || !is_read_only(object, &window.witness[at].op)
+        });
+        for (op, timed) in with_removed.ops.iter().zip(&mut with_removed.witness) {
             if !kept.contains(op) {
                 timed.ret = NEVER;
             }
         }
-        is_impossible(&with_removed)
+        fails(&with_removed)
     });
     only(&kept)
 }
 
-/// The window without reads, and without all operations on some values. Keeps the operations
-/// `concerned`, and those that change their values.
-pub(super) fn without_unrelated<O: Object>(
+/// Removes reads, and whole groups of operations on one value, for as long as `fails` holds. Keeps
+/// the `involved` operations and all updates of their values.
+pub(super) fn remove_unrelated<O: Object>(
     object: &O,
-    window: &WindowOf<O>,
-    concerned: &[u32],
+    window: &ObjectWindow<O>,
+    involved: &[u32],
     budget: &Budget<'_>,
-    is_impossible: impl Fn(&WindowOf<O>) -> bool,
-) -> WindowOf<O> {
-    let value = |at: usize| object.alone(&window.proof[at].op);
-    let is_concerned = |at: &usize| concerned.contains(&window.ops[*at]);
+    fails: impl Fn(&ObjectWindow<O>) -> bool,
+) -> ObjectWindow<O> {
+    let value = |at: usize| object.independent_value(&window.witness[at].op);
+    let is_involved = |at: &usize| involved.contains(&window.ops[*at]);
     let all = 0..window.ops.len();
-    let concerns: FxHashSet<Val> = all.clone().filter(is_concerned).filter_map(value).collect();
+    let involved_values: FxHashSet<Val> =
+        all.clone().filter(is_involved).filter_map(value).collect();
     let mut groups: FxHashMap<Result<Val, usize>, u32> = FxHashMap::default();
     let group_of: Vec<Option<u32>> = all
         .map(|at| {
             let group = match value(at) {
-                Some(value) if !concerns.contains(&value) => Ok(value),
-                _ if observes(object, &window.proof[at].op) && !is_concerned(&at) => Err(at),
+                Some(value) if !involved_values.contains(&value) => Ok(value),
+                _ if is_read_only(object, &window.witness[at].op) && !is_involved(&at) => Err(at),
                 _ => return None,
             };
             let next = groups.len() as u32;
@@ -85,12 +91,12 @@ pub(super) fn without_unrelated<O: Object>(
         })
         .collect();
     let only = |kept: &[u32]| {
-        window.only(|at| group_of[at].is_none_or(|group| kept.binary_search(&group).is_ok()))
+        window.filter(|at| group_of[at].is_none_or(|group| kept.binary_search(&group).is_ok()))
     };
     let all = (0..groups.len() as u32).collect();
-    only(&delta_debug(all, budget, |kept| is_impossible(&only(kept))))
+    only(&delta_debug(all, budget, |kept| fails(&only(kept))))
 }
 
-fn observes<O: Object>(object: &O, op: &OpOf<O>) -> bool {
-    object.model().role(op) == Role::Observes
+fn is_read_only<O: Object>(object: &O, op: &ObjectOp<O>) -> bool {
+    object.model().role(op) == Role::Observer
 }

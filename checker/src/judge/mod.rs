@@ -1,19 +1,20 @@
-//! Judges a recorded history: parses the operations, partitions them by object, and uses a rule
-//! where one applies and the search where none does.
+//! Checks a recorded history. Operations are parsed and partitioned by object. Each object is then
+//! checked by a fast path if one applies, and by search otherwise.
 //!
-//! - `model_kind`: the models by name.
-//! - `object`, `objects/`: what defines a kind of object; the known kinds.
-//! - `by_key`, `parts`: the partition of a history.
-//! - `online`: online checking of a history that grows.
-//! - `engine`: rule, search, verdict; `is_linearizable`: the verdict alone.
-//! - `window`, `minimize`: the minimized result of a search.
-//! - `evidence`, `explainer`: sentences about lines of the history.
-//! - `coverage`: whether the history could have revealed an error.
-//! - `guarantee`: a model at a level of consistency, and the judgement by it.
-//! - `replicated/`: eventual consistency of objects with a copy on every node.
+//! - `model_kind`: the built-in models by name.
+//! - `object`, `objects/`: the `Object` trait and its built-in implementations.
+//! - `by_key`, `parts`: partitioning of a history.
+//! - `online`: incremental checking of a growing history.
+//! - `engine`: runs fast paths and searches, and builds the report.
+//! - `is_linearizable`: the same check without a report.
+//! - `window`, `minimize`: shrink a failed search to a small witness.
+//! - `evidence`, `explainer`: human-readable explanations of violations.
+//! - `coverage`: statistics on how well the history could have exposed a bug.
+//! - `guarantee`: checks a model at a given consistency level.
+//! - `replicated/`: eventual consistency of objects with a replica on every node.
 //! - `level_report`, `registers_by_session`: the consistency levels of registers.
-//! - `transactions/`: histories whose operations have several keys.
-//! - `outcome`: the judgement.
+//! - `transactions/`: histories of multi-key transactions.
+//! - `outcome`: the report types.
 
 mod by_key;
 mod coverage;
@@ -42,18 +43,18 @@ mod tests;
 mod transactions;
 mod window;
 
-pub use crate::rules::{Kind, Ruling, Witness};
+pub use crate::rules::{AnomalyKind, FastPathResult, Witness};
 pub use coverage::Coverage;
-pub use engine::judge;
+pub use engine::check_linearizability;
 pub use explainer::Explainer;
 pub use guarantee::Guarantee;
-pub use level_report::{LevelReport, LevelResult, level_report};
+pub use level_report::{LevelReport, LevelResult, build_level_report};
 pub use model_kind::{ModelKind, Settings};
-pub use object::{FinalState, Object, OpOf, StateOf};
+pub use object::{FinalState, Object, ObjectOp, ObjectState};
 pub use objects::{
-    Containers, Counters, CountingSemaphores, Deques, FailedCas, GrowingSets, LastWriters, Locks,
-    Logs, MultiValues, Registers, Sets, Texts, WholeSets,
+    Containers, Counters, CountingSemaphores, Deques, FailedCas, GrowOnlySets, Locks, Logs,
+    LwwRegisters, MvRegisters, Registers, Sets, Strings, WholeSets,
 };
-pub use online::Online;
-pub use outcome::{Judgement, Undecided, UnsupportedOp, Violation};
-pub use parts::Intake;
+pub use online::OnlineChecker;
+pub use outcome::{Report, UndecidedObject, UnsupportedOp, Violation};
+pub use parts::OpSink;

@@ -1,61 +1,61 @@
-//! Models by name.
+//! The built-in models, selected by name.
 
-use super::engine::judge;
+use super::engine::check_linearizability;
 use super::object::Object;
 use super::objects::{
-    Containers, Counters, CountingSemaphores, Deques, FailedCas, GrowingSets, LastWriters, Locks,
-    Logs, MultiValues, Registers, Sets, Texts, WholeSets, reported_change,
+    Containers, Counters, CountingSemaphores, Deques, FailedCas, GrowOnlySets, Locks, Logs,
+    LwwRegisters, MvRegisters, Registers, Sets, Strings, WholeSets, parse_changed_flag,
 };
-use super::online::Online;
-use super::outcome::{Judgement, UnsupportedOp};
+use super::online::OnlineChecker;
+use super::outcome::{Report, UnsupportedOp};
 use super::transactions;
 use crate::model::Discipline;
 use crate::recorded::{History, Val};
 use crate::search::Budget;
 use crate::{Isolation, Verdict};
 
-/// The models that histories can be judged by.
+/// A built-in model that histories can be checked against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ModelKind {
-    /// A register with read and write; one for each key.
+    /// A read/write register for each key.
     Register,
-    /// A register that also has compare-and-set.
+    /// A register with read, write and compare-and-set.
     CasRegister,
     /// A key-value store: a register for each key.
     Kv,
     /// A counter with add and read.
     Counter,
-    /// A grow-only set that is read whole.
+    /// A grow-only set whose reads return all elements.
     GSet,
-    /// An unordered queue: each value comes out once.
+    /// An unordered queue that delivers each value once.
     Queue,
     /// A FIFO queue.
     FifoQueue,
     /// A LIFO stack.
     Stack,
-    /// A priority queue: the greatest value comes out first.
+    /// A priority queue that returns the greatest value first.
     PriorityQueue,
     /// A set with add and remove.
     Set,
-    /// An observed-remove set: of a concurrent add and removal the add wins.
+    /// An observed-remove set, in which an add wins over a concurrent remove.
     OrSet,
     /// A lock with one holder.
     Mutex,
-    /// A lock with several holders (--permits).
+    /// A lock with up to `Settings::permits` holders.
     Semaphore,
     /// An append-only log.
     Log,
-    /// A multi-value register: keeps all values that none supersedes.
+    /// A multi-value register, which keeps concurrent writes as siblings.
     MvRegister,
     /// A last-writer-wins register, by timestamp.
     LwwRegister,
-    /// A text with put, append and get.
+    /// A string with put, append and get.
     Text,
     /// A double-ended queue.
     Deque,
     /// A mutex that its holder can acquire again.
     ReentrantMutex,
-    /// A semaphore whose permits belong to no process (--permits).
+    /// A semaphore with `Settings::permits` permits, which any process can release.
     CountingSemaphore,
     /// Transactions that append to lists and read them.
     ListAppend,
@@ -63,7 +63,7 @@ pub enum ModelKind {
     RwRegister,
 }
 
-/// What a history does not record.
+/// Model parameters and checker options that are not part of the history.
 #[derive(Debug, Clone, Copy)]
 pub struct Settings {
     /// The initial value of a register.
@@ -72,17 +72,17 @@ pub struct Settings {
     pub failed_cas: FailedCas,
     /// Maximum number of holders of a semaphore.
     pub permits: u32,
-    /// Whether the judgement includes linearizations.
-    pub with_orders: bool,
+    /// Whether the report includes a linearization of each linearizable object.
+    pub with_linearizations: bool,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         Self {
             initial: Val::NULL,
-            failed_cas: FailedCas::DidNothing,
+            failed_cas: FailedCas::NoEffect,
             permits: 1,
-            with_orders: false,
+            with_linearizations: false,
         }
     }
 }
@@ -114,32 +114,32 @@ impl ModelKind {
         Self::RwRegister,
     ];
 
-    /// Whether its histories can be judged by weaker consistency levels, with
-    /// [`super::level_report()`].
+    /// Returns whether [`super::level_report()`] can check this model at weaker consistency levels.
     #[must_use]
     pub fn has_levels(self) -> bool {
         matches!(self, Self::Register | Self::CasRegister | Self::Kv)
     }
 
-    /// Whether its operations are transactions, which are judged by levels of [`Isolation`].
+    /// Returns whether operations are transactions, which are checked against an [`Isolation`]
+    /// level.
     #[must_use]
     pub fn is_transactional(self) -> bool {
         matches!(self, Self::ListAppend | Self::RwRegister)
     }
 
-    /// The name.
+    /// Returns the name used on the command line, such as `cas-register`.
     #[must_use]
-    pub fn word(self) -> &'static str {
-        self.about().0
+    pub fn as_str(self) -> &'static str {
+        self.name_and_description().0
     }
 
-    /// What it is, in a few words.
+    /// Returns a one-line description for help output.
     #[must_use]
-    pub fn meaning(self) -> &'static str {
-        self.about().1
+    pub fn description(self) -> &'static str {
+        self.name_and_description().1
     }
 
-    fn about(self) -> (&'static str, &'static str) {
+    fn name_and_description(self) -> (&'static str, &'static str) {
         match self {
             Self::Register => ("register", "A read/write register for each key"),
             Self::CasRegister => (
@@ -193,119 +193,129 @@ impl ModelKind {
         }
     }
 
-    /// Passes the object of this name to a function: the only place that distinguishes all models.
-    fn with<F: WithObject>(self, settings: &Settings, function: F) -> F::Output {
+    /// Constructs the object for this model and passes it to `visitor`.
+    fn visit<F: ModelVisitor>(self, settings: &Settings, visitor: F) -> F::Output {
         let registers = Registers::new(settings.initial, settings.failed_cas);
         match self {
-            Self::Register => function.call(registers.without_cas()),
-            Self::CasRegister | Self::Kv => function.call(registers),
-            Self::Counter => function.call(Counters::default()),
-            Self::GSet => function.call(GrowingSets::default()),
-            Self::Queue => function.call(Containers::new(Discipline::Any)),
-            Self::FifoQueue => function.call(Containers::new(Discipline::First)),
-            Self::Stack => function.call(Containers::new(Discipline::Last)),
-            Self::PriorityQueue => function.call(Containers::new(Discipline::Greatest)),
-            // Whether a set will be read whole is not known while its history grows.
-            Self::Set | Self::OrSet => function.call(WholeSets::default()),
-            Self::Mutex => function.call(Locks::new(1)),
-            Self::Semaphore => function.call(Locks::semaphores(settings.permits)),
-            Self::Log => function.call(Logs::default()),
-            Self::MvRegister => function.call(MultiValues::default()),
-            Self::LwwRegister => function.call(LastWriters::default()),
-            Self::Text => function.call(Texts::default()),
-            Self::Deque => function.call(Deques::default()),
-            Self::ReentrantMutex => function.call(Locks::reentrant()),
-            Self::CountingSemaphore => function.call(CountingSemaphores::new(settings.permits)),
-            Self::ListAppend | Self::RwRegister => function.call_transactions(self),
+            Self::Register => visitor.visit_object(registers.without_cas()),
+            Self::CasRegister | Self::Kv => visitor.visit_object(registers),
+            Self::Counter => visitor.visit_object(Counters::default()),
+            Self::GSet => visitor.visit_object(GrowOnlySets::default()),
+            Self::Queue => visitor.visit_object(Containers::new(Discipline::Unordered)),
+            Self::FifoQueue => visitor.visit_object(Containers::new(Discipline::Fifo)),
+            Self::Stack => visitor.visit_object(Containers::new(Discipline::Lifo)),
+            Self::PriorityQueue => visitor.visit_object(Containers::new(Discipline::Priority)),
+            // An online checker cannot know whether a later operation will read the whole set.
+            Self::Set | Self::OrSet => visitor.visit_object(WholeSets::default()),
+            Self::Mutex => visitor.visit_object(Locks::new(1)),
+            Self::Semaphore => visitor.visit_object(Locks::semaphores(settings.permits)),
+            Self::Log => visitor.visit_object(Logs::default()),
+            Self::MvRegister => visitor.visit_object(MvRegisters::default()),
+            Self::LwwRegister => visitor.visit_object(LwwRegisters::default()),
+            Self::Text => visitor.visit_object(Strings::default()),
+            Self::Deque => visitor.visit_object(Deques::default()),
+            Self::ReentrantMutex => visitor.visit_object(Locks::reentrant()),
+            Self::CountingSemaphore => {
+                visitor.visit_object(CountingSemaphores::new(settings.permits))
+            }
+            Self::ListAppend | Self::RwRegister => visitor.visit_transactions(self),
         }
     }
 
-    /// An online checker for this model.
+    /// Creates an online checker for this model.
     #[must_use]
-    pub fn online(self, settings: &Settings) -> Online {
-        self.with(settings, NewOnline)
+    pub fn online_checker(self, settings: &Settings) -> OnlineChecker {
+        self.visit(settings, OnlineCheckerFactory)
     }
 
-    /// Judges whether a history is linearizable by this model: transactions, whether they are
-    /// strict serializable.
+    /// Checks whether a history is linearizable with respect to this model. Transactional models
+    /// are checked for violations of strict serializability instead.
     ///
     /// # Errors
-    /// When the model does not support an operation.
-    pub fn judge(
+    ///
+    /// Fails if the model does not support an operation in the history.
+    pub fn check(
         self,
         settings: &Settings,
         history: &History,
         budget: &Budget<'_>,
-    ) -> Result<Judgement, UnsupportedOp> {
-        let orders = settings.with_orders;
+    ) -> Result<Report, UnsupportedOp> {
+        let orders = settings.with_linearizations;
         match self {
-            Self::Set | Self::OrSet => judge_set(history, budget, orders),
-            Self::Log => judge(&Logs::of(history), history, budget, orders),
-            _ => self.with(settings, Linearizable(history, budget, orders)),
+            Self::Set | Self::OrSet => check_set(history, budget, orders),
+            Self::Log => {
+                check_linearizability(&Logs::from_history(history), history, budget, orders)
+            }
+            _ => self.visit(settings, LinearizabilityCheck(history, budget, orders)),
         }
     }
 }
 
-/// A function of any object, and of transactions, which have none.
-trait WithObject {
+/// A callback that is generic over the object type. Transactional models have no object, so they
+/// use a separate method.
+trait ModelVisitor {
     type Output;
 
-    fn call<O: Object + Send + 'static>(self, object: O) -> Self::Output;
+    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output;
 
-    fn call_transactions(self, model: ModelKind) -> Self::Output;
+    fn visit_transactions(self, model: ModelKind) -> Self::Output;
 }
 
-struct NewOnline;
+struct OnlineCheckerFactory;
 
-impl WithObject for NewOnline {
-    type Output = Online;
+impl ModelVisitor for OnlineCheckerFactory {
+    type Output = OnlineChecker;
 
-    fn call<O: Object + Send + 'static>(self, object: O) -> Online {
-        Online::of(object)
+    fn visit_object<O: Object + Send + 'static>(self, object: O) -> OnlineChecker {
+        OnlineChecker::new(object)
     }
 
-    fn call_transactions(self, model: ModelKind) -> Online {
-        Online(Box::new(transactions::Growing::new(model)))
-    }
-}
-
-/// With the history, the budget, and whether linearizations are returned.
-struct Linearizable<'a>(&'a History, &'a Budget<'a>, bool);
-
-impl WithObject for Linearizable<'_> {
-    type Output = Result<Judgement, UnsupportedOp>;
-
-    fn call<O: Object + Send + 'static>(self, object: O) -> Self::Output {
-        judge(&object, self.0, self.1, self.2)
-    }
-
-    fn call_transactions(self, model: ModelKind) -> Self::Output {
-        transactions::judge(model, Isolation::StrictSerializable, self.0)
+    fn visit_transactions(self, model: ModelKind) -> OnlineChecker {
+        OnlineChecker(Box::new(transactions::OnlineTransactionChecker::new(model)))
     }
 }
 
-/// Judges a set element by element, unless it is also read whole.
-fn judge_set(
+/// Checks a complete history. The fields are the history, the budget, and whether to return
+/// linearizations.
+struct LinearizabilityCheck<'a>(&'a History, &'a Budget<'a>, bool);
+
+impl ModelVisitor for LinearizabilityCheck<'_> {
+    type Output = Result<Report, UnsupportedOp>;
+
+    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output {
+        check_linearizability(&object, self.0, self.1, self.2)
+    }
+
+    fn visit_transactions(self, model: ModelKind) -> Self::Output {
+        transactions::check(model, Isolation::StrictSerializable, self.0)
+    }
+}
+
+/// Checks a set one element at a time, unless the history also reads the whole set.
+fn check_set(
     history: &History,
     budget: &Budget<'_>,
     orders: bool,
-) -> Result<Judgement, UnsupportedOp> {
+) -> Result<Report, UnsupportedOp> {
     let has = |name: &str| history.functions.iter().any(|function| **function == *name);
     if !has("read") {
-        return judge(&Sets::default(), history, budget, orders);
+        return check_linearizability(&Sets::default(), history, budget, orders);
     }
     if !["insert", "remove", "delete", "contains"]
         .into_iter()
         .any(has)
     {
-        let judgement = judge(&GrowingSets::default(), history, budget, orders)?;
-        // The model of a grow-only set ignores the answers to adds.
-        let is_complete = history.ops.iter().all(|op| reported_change(op).is_none());
-        if is_complete || judgement.verdict() == Verdict::Invalid {
-            return Ok(judgement);
+        let report = check_linearizability(&GrowOnlySets::default(), history, budget, orders)?;
+        // The grow-only set model ignores whether an add reported a change.
+        let is_complete = history
+            .ops
+            .iter()
+            .all(|op| parse_changed_flag(op).is_none());
+        if is_complete || report.verdict() == Verdict::Invalid {
+            return Ok(report);
         }
     }
-    judge(&WholeSets::default(), history, budget, orders)
+    check_linearizability(&WholeSets::default(), history, budget, orders)
 }
 
 #[cfg(test)]
@@ -313,12 +323,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_meanings_are_unique() {
-        let meanings: std::collections::BTreeSet<(&str, &str)> = ModelKind::ALL
-            .map(|named| (named.word(), named.meaning()))
+    fn names_and_descriptions_are_unique() {
+        let entries: std::collections::BTreeSet<(&str, &str)> = ModelKind::ALL
+            .map(|model| (model.as_str(), model.description()))
             .into();
-        assert_eq!(meanings.len(), ModelKind::ALL.len());
-        assert!(meanings.contains(&("fifo-queue", "A first-in, first-out queue")));
+        assert_eq!(entries.len(), ModelKind::ALL.len());
+        assert!(entries.contains(&("fifo-queue", "A first-in, first-out queue")));
     }
 
     #[test]

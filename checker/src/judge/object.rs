@@ -1,116 +1,129 @@
-//! What defines a kind of object for a judgement.
+//! The `Object` trait, which connects a model to recorded histories and reports.
 
 use crate::model::Model;
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Ruling, Witness};
-use crate::timed::Timed;
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{FastPathResult, Witness};
+use crate::timed::TimedOp;
 
 use super::explainer::Explainer;
-use super::parts::Intake;
+use super::parts::OpSink;
 
-/// The operations of an object's model.
-pub type OpOf<O> = <<O as Object>::Model as Model>::Op;
-/// The states of an object's model.
-pub type StateOf<O> = <<O as Object>::Model as Model>::State;
+/// The operation type of an object's model.
+pub type ObjectOp<O> = <<O as Object>::Model as Model>::Op;
+/// The state type of an object's model.
+pub type ObjectState<O> = <<O as Object>::Model as Model>::State;
 
-/// A kind of object in recorded histories: how its operations are parsed, which rule decides them
-/// in near-linear time, and how they are described in reports.
+/// A type of object that the checker supports, such as a register or a queue. An implementation
+/// parses recorded operations, describes them in reports, and may provide a near-linear fast path.
 ///
-/// Only [`noun`](Self::noun), [`model`](Self::model), [`parse`](Self::parse) and [`did`](Self::did)
-/// are required: any model can be judged by search.
+/// Only [`type_name`](Self::type_name), [`model`](Self::model), [`parse`](Self::parse) and
+/// [`describe_op`](Self::describe_op) are required, because any model can be checked by search.
 pub trait Object: Sync {
     /// The sequential specification.
     type Model: Model<Op: Send + Sync, State: Send> + Sync;
 
-    /// The name of one object: `register`.
-    fn noun(&self) -> &'static str;
+    /// Returns the singular name of the object type for reports, such as `register`.
+    fn type_name(&self) -> &'static str;
 
-    /// The sequential specification.
+    /// Returns the sequential specification.
     fn model(&self) -> &Self::Model;
 
-    /// Parses a recorded operation and adds the result to `intake`: one operation mostly, none if
-    /// it gives no information, several for a drain.
+    /// Parses a recorded operation and adds the resulting model operations to `intake`. Most
+    /// operations yield exactly one. An operation that carries no information yields none, and a
+    /// drain yields several.
     ///
     /// # Errors
-    /// When the object has no such operation: a clause that says which it has.
+    ///
+    /// Returns a message if the function is unknown or its argument or result is malformed.
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, OpOf<Self>>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ObjectOp<Self>>,
     ) -> Result<(), String>;
 
-    /// Decides linearizability quickly and exactly. Returns nothing if the search has to decide.
-    fn rule(&self, ops: &[Timed<OpOf<Self>>], with_order: bool) -> Option<Ruling<OpOf<Self>>> {
+    /// Decides linearizability exactly without a search, or returns `None` if no fast path applies.
+    /// If `with_order` is set, a positive result includes a linearization.
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ObjectOp<Self>>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ObjectOp<Self>>> {
         let _ = (ops, with_order);
         None
     }
 
-    /// The rule's name in reports.
-    fn rule_name(&self) -> &'static str {
+    /// Returns the name of the fast path for reports.
+    fn fast_path_name(&self) -> &'static str {
         "rule"
     }
 
-    /// Looks for the violation of a necessary condition before a search begins. Quick and never
-    /// wrong, but incomplete. Also returns the name of the condition for reports.
-    fn broken(&self, ops: &[Timed<OpOf<Self>>]) -> Option<(&'static str, Witness<OpOf<Self>>)> {
+    /// Tests cheap necessary conditions before the search starts. Returns the name of a violated
+    /// condition and a witness. The test is sound but incomplete, so `None` does not imply
+    /// linearizability.
+    fn precheck(
+        &self,
+        ops: &[TimedOp<ObjectOp<Self>>],
+    ) -> Option<(&'static str, Witness<ObjectOp<Self>>)> {
         let _ = ops;
         None
     }
 
-    /// Sentences about what is proved when [`broken`](Self::broken) finds nothing and there is no
-    /// thin-air read.
-    fn conditions(&self) -> &'static [&'static str] {
+    /// Returns the properties that are known to hold when [`precheck`](Self::precheck) passes and
+    /// there is no thin-air read. Reports list them for undecided objects.
+    fn precheck_guarantees(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// Describes what an operation did, as the predicate of a sentence: `read 5`.
-    fn did(&self, op: &OpOf<Self>, values: &Values) -> String;
+    /// Describes an operation as a past-tense verb phrase, such as `read 5`.
+    fn describe_op(&self, op: &ObjectOp<Self>, values: &ValueTable) -> String;
 
-    /// Explains why operations are impossible: a summary, and a sentence for each step. The
-    /// summary follows the label of the anomaly, so it starts in lower case.
-    fn why(
+    /// Explains why a witness is not linearizable. Returns a summary and one sentence for each step
+    /// of the argument. The summary follows the anomaly's label, so it starts in lowercase.
+    fn explain(
         &self,
-        explainer: &Explainer<'_, OpOf<Self>>,
-        witness: &Witness<OpOf<Self>>,
+        explainer: &Explainer<'_, ObjectOp<Self>>,
+        witness: &Witness<ObjectOp<Self>>,
     ) -> (String, Vec<String>)
     where
         Self: Sized,
     {
-        (explainer.together(&witness.ops), Vec::new())
+        (explainer.describe_conflict(&witness.ops), Vec::new())
     }
 
-    /// Describes a state: `held 3`. Returns nothing if that would not help.
-    fn state(&self, state: &StateOf<Self>, values: &Values) -> Option<String> {
+    /// Describes a state as a past-tense verb phrase, such as `held 3`. Returns `None` if a
+    /// description would not help the reader.
+    fn describe_state(&self, state: &ObjectState<Self>, values: &ValueTable) -> Option<String> {
         let _ = (state, values);
         None
     }
 
-    /// All possible final states after operations that have all returned, and perhaps more. Returns
-    /// nothing if they are not easy to find. With them an online checker can discard operations.
+    /// Returns a superset of the states that are possible after `ops`, which must all have
+    /// completed. The online checker uses these states to discard old operations. Returns `None` if
+    /// they cannot be computed cheaply.
     fn final_states(
         &self,
-        ops: &[Timed<OpOf<Self>>],
-    ) -> Option<Vec<FinalState<StateOf<Self>, OpOf<Self>>>> {
+        ops: &[TimedOp<ObjectOp<Self>>],
+    ) -> Option<Vec<FinalState<ObjectState<Self>, ObjectOp<Self>>>> {
         let _ = ops;
         None
     }
 
-    /// The values that an operation read and that another one must have written.
-    fn reads<'a>(&self, op: &'a OpOf<Self>) -> &'a [Val] {
+    /// Returns the values that `op` observed and that another operation must have written.
+    fn read_values<'a>(&self, op: &'a ObjectOp<Self>) -> &'a [Val] {
         let _ = op;
         &[]
     }
 
-    /// The value of an operation, if all operations on one value can be removed without any effect
-    /// on the others.
-    fn alone(&self, op: &OpOf<Self>) -> Option<Val> {
+    /// Returns the value of `op` if all operations on that value can be removed together without
+    /// affecting any others. Used to minimize witnesses.
+    fn independent_value(&self, op: &ObjectOp<Self>) -> Option<Val> {
         let _ = op;
         None
     }
 
-    /// The value that an operation writes, if any.
-    fn writes(&self, op: &OpOf<Self>) -> Option<Val> {
+    /// Returns the value that `op` writes, if any.
+    fn written_value(&self, op: &ObjectOp<Self>) -> Option<Val> {
         let _ = op;
         None
     }
@@ -119,10 +132,10 @@ pub trait Object: Sync {
 /// A possible final state of an object, when no operation is pending.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FinalState<S, O> {
-    /// The state.
+    /// The state of the model.
     pub state: S,
-    /// Operations that lead from the initial state to this one, in this order.
+    /// A sequence of operations that leads from the initial state to this state.
     pub setup: Vec<O>,
-    /// An operation that is possible in this state only, and does not change it.
+    /// A read-only operation that is valid only in this state.
     pub probe: O,
 }

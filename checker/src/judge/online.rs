@@ -1,43 +1,46 @@
-//! Online checking: judges a history while it grows.
+//! Online checking: checks a history while it is being recorded.
 //!
-//! Linearizability is prefix-closed: every prefix of a linearizable history is linearizable, if its
-//! pending operations may have taken effect or not. So a violation in a prefix is one of the whole
-//! history, and can be reported at once.
+//! Linearizability is prefix-closed, provided that pending operations may or may not have taken
+//! effect. A violation in a prefix is therefore a violation of the whole history, and can be
+//! reported immediately.
 //!
-//! For each object the operations since its last *cut* are kept. They are judged again when their
-//! number has doubled, which takes `O(n log n)` in all if the rule does for `n` operations, or on
-//! request ([`Online::settle`]). A cut is a position at which no operation is pending and only one
-//! state is possible: later operations are judged from that state, and earlier ones are discarded.
+//! The checker retains each object's operations since its last *cut*. It rechecks them when their
+//! number has doubled, or on request ([`OnlineChecker::flush`]). Doubling keeps the total cost at
+//! `O(n log n)` for `n` operations if the fast path runs in `O(n log n)`.
 //!
-//! Memory is bounded by the operations between two cuts, for objects that have
-//! [`Object::final_states`]: registers and counters. It is unbounded for other objects, after an
-//! indeterminate operation, if some operation is always pending, and if no read follows concurrent
-//! writes. The history itself belongs to the caller, and is kept for the evidence.
+//! A cut is a position at which no operation is pending and only one state is possible. Later
+//! operations are checked from that state, and earlier ones are discarded.
+//!
+//! For objects that implement [`Object::final_states`] (registers and counters), memory is bounded
+//! by the number of operations between two cuts. It is unbounded for other objects, after an
+//! indeterminate operation, if some operation is always pending, or if no read follows concurrent
+//! writes. The caller retains the history itself, which is needed to explain violations.
 
 use std::collections::BTreeSet;
 
 use rustc_hash::FxHashMap;
 
-use super::by_key::{KeyOps, parse_into, parts};
-use super::engine::violation;
+use super::by_key::{KeyOps, parse_into, parse_parts};
+use super::engine::find_violation;
 use super::is_linearizable::is_linearizable;
-use super::object::{FinalState, Object, OpOf, StateOf};
+use super::object::{FinalState, Object, ObjectOp, ObjectState};
 use super::outcome::{UnsupportedOp, Violation};
-use super::parts::{Part, Parts};
+use super::parts::{Subhistories, Subhistory};
 use crate::EventKind;
-use crate::recorded::{History, Recorded, Val};
+use crate::recorded::{History, Op, Val};
 use crate::search::Budget;
-use crate::timed::{NEVER, Timed, by_call};
+use crate::timed::{NEVER, TimedOp, sort_by_call};
 
 #[cfg(test)]
 mod tests;
 
-/// Minimum number of new operations before an object is judged again.
+/// Minimum number of new operations before an object is rechecked.
 const MIN_GROWTH: usize = 64;
-/// Maximum number of possible final states for which a cut is tried.
+/// Maximum number of candidate final states for which a cut is attempted.
 const MAX_FINAL_STATES: usize = 8;
 
-/// An online checker: judges a history that grows.
+/// A checker that consumes a history incrementally and reports violations while it is still being
+/// recorded.
 ///
 /// ```
 /// use checker::judge::{ModelKind, Settings};
@@ -55,19 +58,21 @@ const MAX_FINAL_STATES: usize = 8;
 /// assert_eq!(violation.map(|found| found.kind), Some("thin-air-read"));
 /// # Ok::<(), checker::judge::UnsupportedOp>(())
 /// ```
-pub struct Online(pub(super) Box<dyn Feed + Send>);
+pub struct OnlineChecker(pub(super) Box<dyn IncrementalCheck + Send>);
 
-impl Online {
-    /// An online checker for such objects.
+impl OnlineChecker {
+    /// Creates an online checker for the given kind of object.
     #[must_use]
-    pub fn of<O: Object + Send + 'static>(object: O) -> Self {
-        Self(Box::new(Stream::new(object, MIN_GROWTH)))
+    pub fn new<O: Object + Send + 'static>(object: O) -> Self {
+        Self(Box::new(StreamChecker::new(object, MIN_GROWTH)))
     }
 
-    /// Takes the new events of the history, and judges the objects that have grown enough.
+    /// Consumes the events added to `history` since the last call, and rechecks the objects that
+    /// have grown enough. Returns the first violation found.
     ///
     /// # Errors
-    /// When the object does not support an operation.
+    ///
+    /// Fails if the model does not support an operation.
     pub fn advance(
         &mut self,
         history: &History,
@@ -76,239 +81,268 @@ impl Online {
         self.0.advance(history, budget)
     }
 
-    /// Judges all operations that are not judged yet: in a pause, or at the end of the history.
-    pub fn settle(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
-        self.0.settle(history, budget)
+    /// Checks all consumed operations that have not been checked yet, and returns the first
+    /// violation found. Call this when the input is idle or the history has ended.
+    pub fn flush(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
+        self.0.flush(history, budget)
     }
 
-    /// Number of operations that are kept.
+    /// Returns the number of operations that the checker holds in memory.
     #[must_use]
-    pub fn kept(&self) -> usize {
-        self.0.kept()
+    pub fn retained_ops(&self) -> usize {
+        self.0.retained_ops()
     }
 }
 
-/// What [`Online`] needs of a checker, for any kind of object.
-pub(super) trait Feed {
+/// The type-erased implementation behind [`OnlineChecker`].
+pub(super) trait IncrementalCheck {
     fn advance(&mut self, _: &History, _: &Budget<'_>) -> Result<Option<Violation>, UnsupportedOp>;
-    fn settle(&mut self, _: &History, _: &Budget<'_>) -> Option<Violation>;
-    fn kept(&self) -> usize;
+    fn flush(&mut self, _: &History, _: &Budget<'_>) -> Option<Violation>;
+    fn retained_ops(&self) -> usize;
 }
 
 /// A final state of an object, and the position at which it was reached.
-type Cut<O> = (FinalState<StateOf<O>, OpOf<O>>, u32);
+type Cut<O> = (FinalState<ObjectState<O>, ObjectOp<O>>, u32);
 
 /// The progress of checking one object.
 struct Progress<O: Object> {
     cut: Option<Cut<O>>,
-    /// Number of operations that have been judged.
-    judged: usize,
-    /// Number of operations at which they are judged again.
-    due: usize,
-    /// Number of operations at which a cut is tried.
-    cut_due: usize,
+    /// Number of retained operations at the last check.
+    checked_ops: usize,
+    /// Number of retained operations that triggers the next check.
+    next_check_at: usize,
+    /// Number of retained operations that triggers the next attempt at a cut.
+    next_cut_at: usize,
 }
 
-struct Stream<O: Object> {
+/// An incremental linearizability checker for objects of kind `O`.
+struct StreamChecker<O: Object> {
     object: O,
     min_growth: usize,
-    parts: Parts<OpOf<O>>,
+    subhistories: Subhistories<ObjectOp<O>>,
     progress: Vec<Progress<O>>,
     /// Pending operations that may still complete.
-    open: BTreeSet<u32>,
-    open_by_key: FxHashMap<Val, u32>,
-    /// Number of operations taken from the history.
-    invoked: u32,
+    pending: BTreeSet<u32>,
+    pending_by_key: FxHashMap<Val, u32>,
+    /// Number of operations consumed from the history.
+    consumed_ops: u32,
     /// Position of the last event.
     position: u32,
 }
 
 /// The invocation of an operation, or its completion.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Moment {
+enum OpEvent {
     Invoke(u32),
     Complete(u32),
 }
 
-impl<O: Object> Feed for Stream<O> {
+impl<O: Object> IncrementalCheck for StreamChecker<O> {
     fn advance(
         &mut self,
         history: &History,
         budget: &Budget<'_>,
     ) -> Result<Option<Violation>, UnsupportedOp> {
         let mut found = None;
-        for (position, moment) in self.new_events(history)? {
+        for (position, event) in self.take_new_events(history)? {
             self.position = position;
-            match moment {
-                Moment::Invoke(number) => self.invoke(history, number)?,
-                Moment::Complete(number) => self.complete(history, number)?,
+            match event {
+                OpEvent::Invoke(number) => self.on_invoke(history, number)?,
+                OpEvent::Complete(number) => self.on_complete(history, number)?,
             }
-            let is_completion = matches!(moment, Moment::Complete(_));
+            let is_completion = matches!(event, OpEvent::Complete(_));
             if is_completion && found.is_none() {
-                found = self.judge_touched(history, budget);
+                found = self.check_touched(history, budget);
             }
         }
         Ok(found)
     }
 
-    fn settle(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
-        self.track_all();
-        let grown = (0..self.progress.len())
-            .filter(|at| self.parts.all[*at].ops.len() > self.progress[*at].judged);
+    fn flush(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
+        self.track_new_objects();
+        let grown = (0..self.progress.len()).filter(|index| {
+            self.subhistories.all[*index].ops.len() > self.progress[*index].checked_ops
+        });
         let grown: Vec<usize> = grown.collect();
         grown
             .into_iter()
-            .find_map(|at| self.judge(at, history, budget))
+            .find_map(|index| self.check_object(index, history, budget))
     }
 
-    fn kept(&self) -> usize {
-        self.parts.all.iter().map(|part| part.ops.len()).sum()
+    fn retained_ops(&self) -> usize {
+        self.subhistories
+            .all
+            .iter()
+            .map(|part| part.ops.len())
+            .sum()
     }
 }
 
-impl<O: Object> Stream<O> {
+impl<O: Object> StreamChecker<O> {
     fn new(object: O, min_growth: usize) -> Self {
         Self {
             object,
             min_growth,
-            parts: Parts::tracking(),
+            subhistories: Subhistories::with_tracking(),
             progress: Vec::new(),
-            open: BTreeSet::new(),
-            open_by_key: FxHashMap::default(),
-            invoked: 0,
+            pending: BTreeSet::new(),
+            pending_by_key: FxHashMap::default(),
+            consumed_ops: 0,
             position: 0,
         }
     }
 
-    /// The new events, in order. An operation that has become indeterminate is added to its object
-    /// at once.
-    fn new_events(&mut self, history: &History) -> Result<Vec<(u32, Moment)>, UnsupportedOp> {
+    /// Returns the events since the last call, in history order. A pending operation that has
+    /// become indeterminate has no completion event, so it is added to its object immediately.
+    fn take_new_events(&mut self, history: &History) -> Result<Vec<(u32, OpEvent)>, UnsupportedOp> {
         let mut new_events = Vec::new();
         let mut indeterminate = Vec::new();
-        for number in &self.open {
+        for number in &self.pending {
             let recorded = &history.ops[*number as usize];
             if recorded.ret != NEVER {
-                new_events.push((recorded.ret, Moment::Complete(*number)));
+                new_events.push((recorded.ret, OpEvent::Complete(*number)));
             } else if is_info(recorded) {
                 indeterminate.push(*number);
             }
         }
         for number in indeterminate {
-            self.complete(history, number)?;
+            self.on_complete(history, number)?;
         }
-        let fresh = self.invoked..history.ops.len() as u32;
-        self.invoked = fresh.end;
-        for number in fresh {
+        let new_ops = self.consumed_ops..history.ops.len() as u32;
+        self.consumed_ops = new_ops.end;
+        for number in new_ops {
             let recorded = &history.ops[number as usize];
-            new_events.push((recorded.call, Moment::Invoke(number)));
+            new_events.push((recorded.call, OpEvent::Invoke(number)));
             if recorded.ret != NEVER {
-                new_events.push((recorded.ret, Moment::Complete(number)));
+                new_events.push((recorded.ret, OpEvent::Complete(number)));
             }
         }
         new_events.sort_unstable();
         Ok(new_events)
     }
 
-    fn invoke(&mut self, history: &History, number: u32) -> Result<(), UnsupportedOp> {
+    fn on_invoke(&mut self, history: &History, number: u32) -> Result<(), UnsupportedOp> {
         let recorded = &history.ops[number as usize];
         if is_info(recorded) {
-            return parse_into(&self.object, history, number, recorded, &mut self.parts);
+            return parse_into(
+                &self.object,
+                history,
+                number,
+                recorded,
+                &mut self.subhistories,
+            );
         }
-        self.open.insert(number);
-        *self.open_by_key.entry(recorded.key).or_default() += 1;
+        self.pending.insert(number);
+        *self.pending_by_key.entry(recorded.key).or_default() += 1;
         Ok(())
     }
 
-    fn complete(&mut self, history: &History, number: u32) -> Result<(), UnsupportedOp> {
+    fn on_complete(&mut self, history: &History, number: u32) -> Result<(), UnsupportedOp> {
         let recorded = &history.ops[number as usize];
-        self.open.remove(&number);
-        if let Some(count) = self.open_by_key.get_mut(&recorded.key) {
+        self.pending.remove(&number);
+        if let Some(count) = self.pending_by_key.get_mut(&recorded.key) {
             *count -= 1;
         }
-        parse_into(&self.object, history, number, recorded, &mut self.parts)
+        parse_into(
+            &self.object,
+            history,
+            number,
+            recorded,
+            &mut self.subhistories,
+        )
     }
 
-    fn track_all(&mut self) {
+    fn track_new_objects(&mut self) {
         let min_growth = self.min_growth;
         self.progress
-            .resize_with(self.parts.all.len(), || Progress {
+            .resize_with(self.subhistories.all.len(), || Progress {
                 cut: None,
-                judged: 0,
-                due: min_growth,
-                cut_due: min_growth,
+                checked_ops: 0,
+                next_check_at: min_growth,
+                next_cut_at: min_growth,
             });
     }
 
-    /// Judges the objects that the last operation concerned, if they are due.
-    fn judge_touched(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
-        self.track_all();
+    /// Attempts a cut and runs a check, where due, for each object that the last operation touched.
+    fn check_touched(&mut self, history: &History, budget: &Budget<'_>) -> Option<Violation> {
+        self.track_new_objects();
         let mut found = None;
-        for touched in 0..self.parts.touched().len() {
-            let at = self.parts.touched()[touched] as usize;
-            let part = &self.parts.all[at];
-            let is_open = self
-                .open_by_key
+        for touched in 0..self.subhistories.touched().len() {
+            let index = self.subhistories.touched()[touched] as usize;
+            let part = &self.subhistories.all[index];
+            let has_pending = self
+                .pending_by_key
                 .get(&part.key)
-                .is_some_and(|open| *open > 0);
-            let (kept, progress) = (part.ops.len(), &self.progress[at]);
-            if !is_open && kept >= progress.cut_due {
-                self.try_cut(at, budget);
+                .is_some_and(|pending| *pending > 0);
+            let (retained, progress) = (part.ops.len(), &self.progress[index]);
+            if !has_pending && retained >= progress.next_cut_at {
+                self.try_cut(index, budget);
             }
-            if self.parts.all[at].ops.len() >= self.progress[at].due {
-                found = found.or_else(|| self.judge(at, history, budget));
+            if self.subhistories.all[index].ops.len() >= self.progress[index].next_check_at {
+                found = found.or_else(|| self.check_object(index, history, budget));
             }
         }
         found
     }
 
-    fn judge(&mut self, at: usize, history: &History, budget: &Budget<'_>) -> Option<Violation> {
-        let ops = self.operations(at, history)?;
-        let is_wrong = is_linearizable(&self.object, &ops, budget) == Some(false);
-        self.mark_judged(at);
-        is_wrong.then(|| self.violation(at, history, budget))
+    fn check_object(
+        &mut self,
+        index: usize,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Option<Violation> {
+        let ops = self.ops_with_pending(index, history)?;
+        let is_invalid = is_linearizable(&self.object, &ops, budget) == Some(false);
+        self.mark_checked(index);
+        is_invalid.then(|| self.build_violation(index, history, budget))
     }
 
-    /// The operations of an object since its last cut, by their calls, with the pending ones.
-    /// Returns nothing if the possible effect of a pending one is unknown.
-    fn operations(&self, at: usize, history: &History) -> Option<Vec<Timed<OpOf<O>>>> {
-        let part = &self.parts.all[at];
-        let mut open = Parts::default();
-        for number in &self.open {
+    /// Returns an object's operations since its last cut, including pending ones, in invocation
+    /// order. Returns `None` if a pending operation cannot be parsed without its response.
+    fn ops_with_pending(
+        &self,
+        index: usize,
+        history: &History,
+    ) -> Option<Vec<TimedOp<ObjectOp<O>>>> {
+        let part = &self.subhistories.all[index];
+        let mut pending = Subhistories::default();
+        for number in &self.pending {
             let recorded = &history.ops[*number as usize];
             if recorded.key == part.key {
-                // Its answer is not known yet.
-                let recorded = Recorded {
-                    end: EventKind::Info,
-                    answer: Val::NULL,
+                // Treat the pending operation as indeterminate.
+                let recorded = Op {
+                    outcome: EventKind::Info,
+                    response: Val::NULL,
                     ret: NEVER,
                     ..*recorded
                 };
-                let taken = parse_into(&self.object, history, *number, &recorded, &mut open);
-                taken.ok()?;
+                let parsed = parse_into(&self.object, history, *number, &recorded, &mut pending);
+                parsed.ok()?;
             }
         }
-        let mut ops = self.known_ops(at);
-        let open = open.find(part.key, part.element);
-        ops.extend(open.iter().flat_map(|part| part.ops.iter().cloned()));
-        Some(by_call(ops))
+        let mut ops = self.ops_since_cut(index);
+        let pending = pending.get(part.key, part.element);
+        ops.extend(pending.iter().flat_map(|part| part.ops.iter().cloned()));
+        Some(sort_by_call(ops))
     }
 
-    /// Operations since the last cut, without pending ones.
-    fn known_ops(&self, at: usize) -> Vec<Timed<OpOf<O>>> {
-        let cut = self.progress[at].cut.as_ref();
-        let mut ops: Vec<Timed<OpOf<O>>> = cut.map(setup_ops::<O>).unwrap_or_default();
-        ops.extend(self.parts.all[at].ops.iter().cloned());
-        by_call(ops)
+    /// Returns the operations since the last cut, excluding pending ones. They are preceded by
+    /// operations that recreate the state at the cut.
+    fn ops_since_cut(&self, index: usize) -> Vec<TimedOp<ObjectOp<O>>> {
+        let cut = self.progress[index].cut.as_ref();
+        let mut ops: Vec<TimedOp<ObjectOp<O>>> = cut.map(setup_ops::<O>).unwrap_or_default();
+        ops.extend(self.subhistories.all[index].ops.iter().cloned());
+        sort_by_call(ops)
     }
 
-    /// Discards the operations of an object without pending ones, if they are linearizable and
-    /// leave only one possible state.
-    fn try_cut(&mut self, at: usize, budget: &Budget<'_>) {
-        let kept = self.parts.all[at].ops.len();
-        self.progress[at].cut_due = kept + self.min_growth.max(kept / 2);
+    /// Discards an object's operations if they are linearizable and leave exactly one possible
+    /// state. The object must have no pending operations.
+    fn try_cut(&mut self, index: usize, budget: &Budget<'_>) {
+        let retained = self.subhistories.all[index].ops.len();
+        self.progress[index].next_cut_at = retained + self.min_growth.max(retained / 2);
         let have_returned =
-            |ops: &[Timed<OpOf<O>>]| ops.iter().all(|timed| !timed.is_indeterminate());
-        let mut ops = self.known_ops(at);
+            |ops: &[TimedOp<ObjectOp<O>>]| ops.iter().all(|timed| !timed.is_indeterminate());
+        let mut ops = self.ops_since_cut(index);
         let final_states = have_returned(&ops)
             .then(|| self.object.final_states(&ops))
             .flatten();
@@ -319,7 +353,7 @@ impl<O: Object> Stream<O> {
         };
         let mut possible = Vec::new();
         for final_state in final_states {
-            ops.push(Timed {
+            ops.push(TimedOp {
                 call: self.position + 1,
                 ret: self.position + 2,
                 op: final_state.probe.clone(),
@@ -332,72 +366,80 @@ impl<O: Object> Stream<O> {
             ops.pop();
         }
         match (possible.pop(), possible.is_empty()) {
-            // No state is possible: there is a violation.
-            (None, _) => self.progress[at].due = 0,
-            (Some(final_state), true) => self.cut(at, final_state),
-            (Some(_), false) => self.mark_judged(at),
+            // No final state is possible, so there is a violation. Force a check to report it.
+            (None, _) => self.progress[index].next_check_at = 0,
+            (Some(final_state), true) => self.apply_cut(index, final_state),
+            (Some(_), false) => self.mark_checked(index),
         }
     }
 
-    fn cut(&mut self, at: usize, final_state: FinalState<StateOf<O>, OpOf<O>>) {
-        let part = &mut self.parts.all[at];
+    fn apply_cut(&mut self, index: usize, final_state: FinalState<ObjectState<O>, ObjectOp<O>>) {
+        let part = &mut self.subhistories.all[index];
         part.ops.clear();
-        part.numbers.clear();
+        part.op_indices.clear();
         part.failed.clear();
-        self.progress[at] = Progress {
+        self.progress[index] = Progress {
             cut: Some((final_state, self.position)),
-            judged: 0,
-            due: self.min_growth,
-            cut_due: self.min_growth,
+            checked_ops: 0,
+            next_check_at: self.min_growth,
+            next_cut_at: self.min_growth,
         };
     }
 
-    fn mark_judged(&mut self, at: usize) {
-        let kept = self.parts.all[at].ops.len();
-        self.progress[at].judged = kept;
-        self.progress[at].due = (2 * kept).max(kept + self.min_growth);
+    fn mark_checked(&mut self, index: usize) {
+        let retained = self.subhistories.all[index].ops.len();
+        self.progress[index].checked_ops = retained;
+        self.progress[index].next_check_at = (2 * retained).max(retained + self.min_growth);
     }
 
-    /// Looks for evidence in all operations of the object, also those before the last cut.
-    fn violation(&mut self, at: usize, history: &History, budget: &Budget<'_>) -> Violation {
-        self.progress[at].due = usize::MAX;
-        self.progress[at].cut_due = usize::MAX;
-        let part = &self.parts.all[at];
+    /// Builds a violation from all operations on the object, including those before the last cut.
+    /// Stops scheduling checks and cuts for the object.
+    fn build_violation(
+        &mut self,
+        index: usize,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Violation {
+        self.progress[index].next_check_at = usize::MAX;
+        self.progress[index].next_cut_at = usize::MAX;
+        let part = &self.subhistories.all[index];
         let numbers = (0..).zip(&history.ops);
         let key_ops = numbers.filter(|(_, recorded)| recorded.key == part.key);
         let key_ops: Vec<u32> = key_ops.map(|(number, _)| number).collect();
-        let whole = parts(&self.object, history, KeyOps::These(&key_ops)).ok();
+        let whole = parse_parts(&self.object, history, KeyOps::Indices(&key_ops)).ok();
         let whole = whole
             .as_ref()
-            .and_then(|all| all.find(part.key, part.element));
+            .and_then(|all| all.get(part.key, part.element));
         whole
-            .and_then(|whole| violation(&self.object, history, whole, budget))
-            .unwrap_or_else(|| self.since_cut(part, self.progress[at].cut.as_ref(), history))
+            .and_then(|whole| find_violation(&self.object, history, whole, budget))
+            .unwrap_or_else(|| {
+                self.violation_since_cut(part, self.progress[index].cut.as_ref(), history)
+            })
     }
 
-    /// The violation by the operations since the last cut, if all operations are too many for the
-    /// budget.
-    fn since_cut(
+    /// Builds a generic violation from the operations since the last cut. This is the fallback when
+    /// checking all operations exceeds the budget.
+    fn violation_since_cut(
         &self,
-        part: &Part<OpOf<O>>,
+        part: &Subhistory<ObjectOp<O>>,
         cut: Option<&Cut<O>>,
         history: &History,
     ) -> Violation {
-        let noun = self.object.noun();
+        let noun = self.object.type_name();
         let lines = part
-            .numbers
+            .op_indices
             .iter()
             .map(|n| history.ops[*n as usize].call_line);
         let line = lines.min().unwrap_or(0);
-        let held = cut.and_then(|cut| self.object.state(&cut.0.state, &history.values));
+        let held = cut.and_then(|cut| self.object.describe_state(&cut.0.state, &history.values));
         let steps = held.map(|held| {
             format!(
                 "The earlier operations leave only one possible state: the {noun} {held} before \
                  op {line}."
             )
         });
-        let mut proof = part.numbers.clone();
-        proof.sort_unstable();
+        let mut witness = part.op_indices.clone();
+        witness.sort_unstable();
         Violation {
             key: part.key,
             element: part.element,
@@ -406,24 +448,25 @@ impl<O: Object> Stream<O> {
                 "the operations on this {noun} from op {line} onward cannot be linearized."
             ),
             steps: steps.into_iter().collect(),
-            ops: proof.last().copied().into_iter().collect(),
-            proof,
+            ops: witness.last().copied().into_iter().collect(),
+            witness,
         }
-        .labeled(history)
+        .with_label(history)
     }
 }
 
-/// Whether it completed with `info`.
-fn is_info(recorded: &Recorded) -> bool {
+/// Returns whether the operation completed with `info`, as opposed to being still pending.
+fn is_info(recorded: &Op) -> bool {
     recorded.ret == NEVER && recorded.ret_line != 0
 }
 
-/// Operations that replace those before a cut. They return before it.
-fn setup_ops<O: Object>((final_state, position): &Cut<O>) -> Vec<Timed<OpOf<O>>> {
-    // More operations than these were discarded, each with two positions.
+/// Returns synthetic operations that recreate the state at a cut. They all complete by the position
+/// of the cut.
+fn setup_ops<O: Object>((final_state, position): &Cut<O>) -> Vec<TimedOp<ObjectOp<O>>> {
+    // The cut discarded more operations than these, so two positions are free for each one.
     let first = (position + 1).saturating_sub(2 * final_state.setup.len() as u32);
     let calls = (first..).step_by(2);
-    let timed = calls.zip(&final_state.setup).map(|(call, op)| Timed {
+    let timed = calls.zip(&final_state.setup).map(|(call, op)| TimedOp {
         call,
         ret: call + 1,
         op: op.clone(),

@@ -1,4 +1,4 @@
-//! The judgement of a history.
+//! The result of checking a history.
 
 use std::collections::BTreeMap;
 
@@ -9,96 +9,100 @@ use super::level_report::LevelReport;
 use crate::Verdict;
 use crate::levels::Level;
 use crate::recorded::{CommonFunction, History, Val};
-use crate::run::{Anomaly, CheckResult, Findings};
-use crate::search::{Exhausted, Standstill};
-use crate::words::counted;
+use crate::run::{Anomaly, AnomalyCollector, CheckResult};
+use crate::search::{Exhausted, Hotspot};
+use crate::words::pluralize;
 
 /// An operation that the model does not support.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnsupportedOp {
-    /// The line of its invocation, from 1.
+    /// The 1-based line number of the invocation.
     pub line: u32,
-    /// What is wrong with it, and what the model has.
-    pub what: String,
+    /// A description of the problem, including what the model expects instead.
+    pub message: String,
 }
 
 impl std::fmt::Display for UnsupportedOp {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "line {}: {}", self.line, self.what)
+        write!(f, "line {}: {}", self.line, self.message)
     }
 }
 
 impl std::error::Error for UnsupportedOp {}
 
-/// The judgement of a history.
+/// The result of checking a history: its violations, undecided objects and statistics.
 #[derive(Debug, Clone, Default)]
-pub struct Judgement {
-    /// The name of one object: `register`.
+pub struct Report {
+    /// The singular noun for the checked objects in messages, such as `register`.
     pub noun: &'static str,
-    /// Number of objects.
-    pub objects: usize,
-    /// Number of operations that were judged: all but those that certainly had no effect, and
-    /// indeterminate reads.
-    pub judged: usize,
-    /// Whether the history could have revealed an error.
+    /// Number of independently checked objects.
+    pub object_count: usize,
+    /// Number of checked operations. Excludes indeterminate reads and operations that certainly had
+    /// no effect.
+    pub checked_ops: usize,
+    /// Measures of how well the history could have revealed a violation.
     pub coverage: Coverage,
-    /// The violations: one for each object that is not linearizable, or the first few of each kind
-    /// in the copies of a replicated object.
+    /// One violation for each object that is not linearizable, or the first few of each kind for a
+    /// replicated object.
     pub violations: Vec<Violation>,
-    /// Number of violations, including those that are not kept.
+    /// Total number of violations, including those omitted from `violations`.
     pub violation_count: u64,
-    /// The undecided objects.
-    pub undecided: Vec<Undecided>,
-    /// Number of objects by the method that judged them.
+    /// The objects whose check exhausted the budget.
+    pub undecided: Vec<UndecidedObject>,
+    /// Number of objects checked by each method, such as `zones` or `search`.
     pub methods: BTreeMap<&'static str, usize>,
-    /// Linearizations by object, if they were asked for: operations by number.
-    pub orders: Vec<(Val, Vec<u32>)>,
-    /// The level of consistency that the history was judged by.
+    /// A linearization of each object, as a list of operation indices. Empty unless requested.
+    pub linearizations: Vec<(Val, Vec<u32>)>,
+    /// The consistency level that the history was checked against.
     pub level: Level,
-    /// The results for all levels, if a weaker one was asked for.
+    /// The results for all consistency levels, if a level weaker than linearizability was
+    /// requested.
     pub levels: Option<LevelReport>,
-    /// Why the verdict is unknown although there is no violation and no undecided object.
-    pub doubt: Option<String>,
-    /// What a valid history shows, if that is more than its level.
-    pub finding: Option<String>,
-    /// Measurements without a verdict.
-    pub figures: BTreeMap<&'static str, Value>,
+    /// The reason why the verdict is unknown even though no object is invalid or undecided.
+    pub unknown_reason: Option<String>,
+    /// A more specific summary that replaces the default one if the history is valid.
+    pub valid_summary: Option<String>,
+    /// Statistics that do not affect the verdict, by name.
+    pub stats: BTreeMap<&'static str, Value>,
 }
 
-impl Judgement {
-    /// A judgement with these violations.
-    pub(super) fn of(findings: Findings<Violation>) -> Self {
+impl Report {
+    /// Creates a report that contains the collected violations.
+    pub(super) fn from_violations(violations: AnomalyCollector<Violation>) -> Self {
         Self {
-            violation_count: findings.count(),
-            violations: findings.into_kept(),
+            violation_count: violations.count(),
+            violations: violations.into_vec(),
             ..Self::default()
         }
     }
 
-    /// Valid, invalid, or unknown. A history without judged operations is unknown.
+    /// Returns the overall verdict. A history with no checked operations is unknown.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
         if !self.violations.is_empty() {
             Verdict::Invalid
-        } else if !self.undecided.is_empty() || self.doubt.is_some() || self.judged == 0 {
+        } else if !self.undecided.is_empty()
+            || self.unknown_reason.is_some()
+            || self.checked_ops == 0
+        {
             Verdict::Unknown
         } else {
             Verdict::Valid
         }
     }
 
-    /// The verdict in a sentence.
+    /// Returns a one-sentence summary of the verdict.
     #[must_use]
     pub fn summary(&self) -> String {
-        let (objects, level) = (self.objects, self.level.adjective());
+        let (objects, level) = (self.object_count, self.level.adjective());
         let all = match self.noun {
             noun if noun.ends_with('x') && objects != 1 => format!("{objects} {noun}es"),
-            noun => counted(objects, noun),
+            noun => pluralize(objects, noun),
         };
         let verdict = self.verdict();
-        match (verdict, &self.doubt, &self.finding) {
-            (Verdict::Unknown, Some(doubt), _) => return doubt.clone(),
-            (Verdict::Valid, _, Some(finding)) => return finding.clone(),
+        match (verdict, &self.unknown_reason, &self.valid_summary) {
+            (Verdict::Unknown, Some(reason), _) => return reason.clone(),
+            (Verdict::Valid, _, Some(summary)) => return summary.clone(),
             _ => {}
         }
         match verdict {
@@ -106,75 +110,83 @@ impl Judgement {
             Verdict::Valid => format!("All {all} are {level}."),
             Verdict::Invalid if objects == 1 => format!("The history is not {level}."),
             Verdict::Invalid => {
-                let broken = self.violations.len();
-                let verb = if broken == 1 { "is" } else { "are" };
-                format!("{broken} of {all} {verb} not {level}.")
+                let invalid = self.violations.len();
+                let verb = if invalid == 1 { "is" } else { "are" };
+                format!("{invalid} of {all} {verb} not {level}.")
             }
-            Verdict::Unknown if self.judged == 0 => {
+            Verdict::Unknown if self.checked_ops == 0 => {
                 "Nothing was checked: no operation completed with a usable result.".to_owned()
             }
             Verdict::Unknown if objects == 1 => {
                 "No violation was found, but the check did not finish.".to_owned()
             }
             Verdict::Unknown => {
-                let open = self.undecided.len();
-                format!("No violation was found, but the check did not finish for {open} of {all}.")
+                let undecided = self.undecided.len();
+                format!(
+                    "No violation was found, but the check did not finish for {undecided} of {all}."
+                )
             }
         }
     }
 
-    /// The judgement as the result of a check of a run.
+    /// Converts the report into the result of a run's check called `name`.
     #[must_use]
-    pub fn into_check(self, name: &str, history: &History) -> CheckResult {
+    pub fn into_check_result(self, name: &str, history: &History) -> CheckResult {
         let (verdict, summary) = (self.verdict(), self.summary());
-        let anomalies: Vec<Anomaly> = self.violations.iter().map(|v| v.anomaly(history)).collect();
+        let anomalies: Vec<Anomaly> = self
+            .violations
+            .iter()
+            .map(|v| v.to_anomaly(history))
+            .collect();
         let count = self.violation_count.max(anomalies.len() as u64);
         let mut result = match verdict {
             Verdict::Unknown => CheckResult::unknown(name, summary),
-            _ => Findings::counted(anomalies, count).into_result(name, &summary),
+            _ => AnomalyCollector::from_sample(anomalies, count).into_result(name, &summary),
         };
-        let figures = self.figures.into_iter();
+        let stats = self.stats.into_iter();
         result
             .figures
-            .extend(figures.map(|(name, figure)| (name.to_owned(), figure)));
+            .extend(stats.map(|(name, value)| (name.to_owned(), value)));
         result
     }
 }
 
-/// A violation: recorded operations that are not linearizable.
+/// A set of recorded operations that contradicts the consistency model, with an explanation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     /// The key of the object, or null.
     pub key: Val,
-    /// The element of the object, where elements are judged by themselves, or null.
+    /// The set element, if elements are checked independently. Null otherwise.
     pub element: Val,
-    /// The kind of anomaly, one of those that are explained.
+    /// The identifier of the anomaly kind, such as `stale-read`.
     pub kind: &'static str,
-    /// The label of the anomaly, the key if there is one, and the actual and expected result.
+    /// A summary with the anomaly's label, the key (if any), and the actual and expected results.
     pub summary: String,
-    /// Why that is impossible, a sentence for each step.
+    /// The reasoning that shows the contradiction, with one sentence per step.
     pub steps: Vec<String>,
-    /// The operations of these sentences, by number, in the order of their calls.
+    /// Indices of the operations that the explanation mentions, in invocation order.
     pub ops: Vec<u32>,
-    /// These operations and those that they depend on: not linearizable by themselves.
-    pub proof: Vec<u32>,
+    /// Indices of the operations in `ops` and those they depend on. Together they form a
+    /// counterexample.
+    pub witness: Vec<u32>,
 }
 
 impl Violation {
-    /// The violation as it appears in the document of a run, which identifies operations by the
+    /// Converts the violation into an anomaly for a run's results, which identify operations by the
     /// position of their invocation.
-    fn anomaly(&self, history: &History) -> Anomaly {
+    fn to_anomaly(&self, history: &History) -> Anomaly {
         let mut anomaly = Anomaly::new(self.kind, self.summary.clone());
         for step in &self.steps {
             anomaly.summary += &format!(" {step}");
         }
         let call = |op: &u32| u64::from(history.ops[*op as usize].call);
         anomaly.ops = self.ops.iter().map(call).collect();
-        // The nodes whose answers are wrong, if the violation shows in answers.
-        let is_read = |op: &&u32| history.ops[**op as usize].common == CommonFunction::Read;
+        // Blame the nodes that served the reads. If there are no reads, list all nodes involved.
+        let is_read =
+            |op: &&u32| history.ops[**op as usize].common_function == CommonFunction::Read;
         let has_read = self.ops.iter().any(|op| is_read(&op));
         for op in self.ops.iter().filter(|op| !has_read || is_read(op)) {
-            let node = history.values.show(history.origin(*op).node);
+            let node = history.values.display(history.origin(*op).node);
             let node = node.trim_matches('"').to_owned();
             if !anomaly.nodes.contains(&node) {
                 anomaly.nodes.push(node);
@@ -184,25 +196,25 @@ impl Violation {
     }
 }
 
-/// An object whose linearizability is undecided.
+/// An object whose linearizability could not be decided within the budget.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Undecided {
+pub struct UndecidedObject {
     /// The key of the object, or null.
     pub key: Val,
-    /// The element of the object, where elements are judged by themselves, or null.
+    /// The set element, if elements are checked independently. Null otherwise.
     pub element: Val,
-    /// The resource that was lacking.
-    pub lacking: Exhausted,
+    /// The resource that ran out.
+    pub exhausted: Exhausted,
     /// The operations up to this line are linearizable.
-    pub fits_to_line: u32,
-    /// The last line of the object.
+    pub linearizable_to_line: u32,
+    /// The last history line that belongs to the object.
     pub last_line: u32,
-    /// Number of events, from the first one, for which all possibilities are explored.
-    pub explored: usize,
-    /// Total number of events, of operations that matter.
-    pub events: usize,
-    /// Why the search got no further, if most of the budget was spent in one place.
-    pub standstill: Option<Standstill>,
-    /// Sentences about what is proved of all operations.
-    pub conditions: &'static [&'static str],
+    /// Length, in events, of the prefix that the search explored exhaustively.
+    pub explored_events: usize,
+    /// Total number of events of the operations that the search must consider.
+    pub total_events: usize,
+    /// The position at which the search spent most of its budget, if there is one.
+    pub hotspot: Option<Hotspot>,
+    /// Descriptions of the necessary conditions that were verified for all operations.
+    pub verified_conditions: &'static [&'static str],
 }

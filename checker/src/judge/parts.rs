@@ -1,126 +1,132 @@
-//! The parts of a history that are judged independently.
+//! Splits a history into subhistories, one for each object, that can be checked independently.
 
 use rustc_hash::FxHashMap;
 
 use crate::EventKind;
-use crate::recorded::{Recorded, Val};
-use crate::timed::Timed;
+use crate::recorded::{Op, Val};
+use crate::timed::TimedOp;
 
-/// The operations of one object, in the order of their calls.
+/// The operations on one object, in invocation order.
 #[derive(Debug)]
-pub(super) struct Part<O> {
+pub(super) struct Subhistory<O> {
     pub(super) key: Val,
-    /// The element of the object, where elements are judged by themselves, or null.
+    /// The set element, if elements are checked independently. Null otherwise.
     pub(super) element: Val,
-    pub(super) ops: Vec<Timed<O>>,
-    /// Their numbers in the history.
-    pub(super) numbers: Vec<u32>,
-    /// Operations that certainly had no effect.
+    pub(super) ops: Vec<TimedOp<O>>,
+    /// The index in the history of each operation in `ops`.
+    pub(super) op_indices: Vec<u32>,
+    /// Operations that certainly had no effect, with their indices in the history.
     pub(super) failed: Vec<(u32, O)>,
 }
 
-/// Parts in the order in which they appear.
+/// The subhistories of a history, in order of first appearance.
 #[derive(Debug)]
-pub(super) struct Parts<O> {
-    pub(super) all: Vec<Part<O>>,
-    /// The parts that the last operation concerned, if these are tracked.
+pub(super) struct Subhistories<O> {
+    pub(super) all: Vec<Subhistory<O>>,
+    /// Indices of the subhistories that the last operation touched, or `None` if tracking is off.
     touched: Option<Vec<u32>>,
-    places: FxHashMap<(Val, Val), u32>,
-    /// Expected number of operations. Most objects have one part, which takes them all.
+    index_by_object: FxHashMap<(Val, Val), u32>,
+    /// Capacity to reserve for the first subhistory, which usually receives all operations.
     capacity: usize,
 }
 
-impl<O> Default for Parts<O> {
+impl<O> Default for Subhistories<O> {
     fn default() -> Self {
         Self {
             all: Vec::new(),
             touched: None,
-            places: FxHashMap::default(),
+            index_by_object: FxHashMap::default(),
             capacity: 0,
         }
     }
 }
 
-impl<O> Parts<O> {
-    /// Parts for this number of operations.
-    pub(super) fn of(operations: usize) -> Self {
+impl<O> Subhistories<O> {
+    /// Creates an empty collection that expects `capacity` operations.
+    pub(super) fn with_capacity(capacity: usize) -> Self {
         Self {
-            capacity: operations,
+            capacity,
             ..Self::default()
         }
     }
 
-    /// Parts that track which of them an operation concerned.
-    pub(super) fn tracking() -> Self {
+    /// Creates an empty collection that tracks which subhistories each operation touches.
+    pub(super) fn with_tracking() -> Self {
         Self {
             touched: Some(Vec::new()),
             ..Self::default()
         }
     }
 
-    /// The parts that the last operation concerned.
+    /// Returns the indices of the subhistories that the last operation touched. Empty if tracking
+    /// is off.
     pub(super) fn touched(&self) -> &[u32] {
         self.touched.as_deref().unwrap_or_default()
     }
 
-    /// The intake for the operation with this number.
-    pub(super) fn intake<'a>(&'a mut self, number: u32, recorded: &'a Recorded) -> Intake<'a, O> {
+    /// Returns a sink for the model operations parsed from `recorded`, whose index in the history
+    /// is `number`.
+    pub(super) fn sink<'a>(&'a mut self, number: u32, recorded: &'a Op) -> OpSink<'a, O> {
         if let Some(touched) = &mut self.touched {
             touched.clear();
         }
-        Intake {
-            parts: self,
-            number,
+        OpSink {
+            subhistories: self,
+            op_index: number,
             recorded,
         }
     }
 
-    /// The index of the part for this key and element. Adds it if it is new.
+    /// Returns the index of the subhistory for this key and element, creating it if necessary.
     #[inline(never)]
-    fn place(&mut self, key: Val, element: Val) -> u32 {
-        let fresh = self.all.len() as u32;
-        let at = *self.places.entry((key, element)).or_insert(fresh);
-        if at == fresh {
+    fn get_or_insert(&mut self, key: Val, element: Val) -> u32 {
+        let next_index = self.all.len() as u32;
+        let index = *self
+            .index_by_object
+            .entry((key, element))
+            .or_insert(next_index);
+        if index == next_index {
             let capacity = std::mem::take(&mut self.capacity);
-            self.all.push(Part {
+            self.all.push(Subhistory {
                 key,
                 element,
                 ops: Vec::with_capacity(capacity),
-                numbers: Vec::with_capacity(capacity),
+                op_indices: Vec::with_capacity(capacity),
                 failed: Vec::new(),
             });
         }
-        at
+        index
     }
 
-    /// The part for this key and element.
-    pub(super) fn find(&self, key: Val, element: Val) -> Option<&Part<O>> {
-        let at = *self.places.get(&(key, element))?;
-        self.all.get(at as usize)
+    /// Returns the subhistory for this key and element, if there is one.
+    pub(super) fn get(&self, key: Val, element: Val) -> Option<&Subhistory<O>> {
+        let index = *self.index_by_object.get(&(key, element))?;
+        self.all.get(index as usize)
     }
 }
 
-/// Adds what a recorded operation did to the parts of a history.
-pub struct Intake<'a, O> {
-    parts: &'a mut Parts<O>,
-    number: u32,
-    recorded: &'a Recorded,
+/// Receives the model operations parsed from one recorded operation, and adds them to their
+/// subhistories.
+pub struct OpSink<'a, O> {
+    subhistories: &'a mut Subhistories<O>,
+    op_index: u32,
+    recorded: &'a Op,
 }
 
-impl<O> Intake<'_, O> {
-    /// Adds an operation that took effect, or may have.
+impl<O> OpSink<'_, O> {
+    /// Adds an operation that took effect or may have taken effect.
     #[inline(always)]
-    pub fn did(&mut self, op: O) {
-        self.did_to(Val::NULL, op);
+    pub fn push(&mut self, op: O) {
+        self.push_for_element(Val::NULL, op);
     }
 
-    /// Adds an operation on an element that is judged by itself.
+    /// Adds an operation that may have taken effect on an independently checked element.
     #[inline(always)]
-    pub fn did_to(&mut self, element: Val, op: O) {
-        let (number, recorded) = (self.number, self.recorded);
-        let part = self.part(element);
-        part.numbers.push(number);
-        part.ops.push(Timed {
+    pub fn push_for_element(&mut self, element: Val, op: O) {
+        let (number, recorded) = (self.op_index, self.recorded);
+        let subhistory = self.subhistory_mut(element);
+        subhistory.op_indices.push(number);
+        subhistory.ops.push(TimedOp {
             call: recorded.call,
             ret: recorded.ret,
             op,
@@ -128,37 +134,38 @@ impl<O> Intake<'_, O> {
     }
 
     /// Adds an operation that certainly had no effect.
-    pub fn failed(&mut self, op: O) {
-        self.failed_to(Val::NULL, op);
+    pub fn push_failed(&mut self, op: O) {
+        self.push_failed_for_element(Val::NULL, op);
     }
 
-    /// Adds an operation on an element that certainly had no effect.
+    /// Adds an operation that certainly had no effect on an independently checked element.
     #[cold]
-    pub fn failed_to(&mut self, element: Val, op: O) {
-        let number = self.number;
-        self.part(element).failed.push((number, op));
+    pub fn push_failed_for_element(&mut self, element: Val, op: O) {
+        let number = self.op_index;
+        self.subhistory_mut(element).failed.push((number, op));
     }
 
-    /// Adds an operation, without effect if it completed with `fail`.
+    /// Adds an operation as failed if it completed with `fail`, and as possibly effective
+    /// otherwise.
     #[inline(always)]
-    pub fn did_unless_failed(&mut self, op: O) {
-        if self.recorded.end == EventKind::Fail {
-            self.failed(op);
+    pub fn push_by_outcome(&mut self, op: O) {
+        if self.recorded.outcome == EventKind::Fail {
+            self.push_failed(op);
         } else {
-            self.did(op);
+            self.push(op);
         }
     }
 
     #[inline(always)]
-    fn part(&mut self, element: Val) -> &mut Part<O> {
-        let (parts, key) = (&mut *self.parts, self.recorded.key);
-        let at = match &parts.all[..] {
+    fn subhistory_mut(&mut self, element: Val) -> &mut Subhistory<O> {
+        let (subhistories, key) = (&mut *self.subhistories, self.recorded.key);
+        let index = match &subhistories.all[..] {
             [only] if (only.key, only.element) == (key, element) => 0,
-            _ => parts.place(key, element),
+            _ => subhistories.get_or_insert(key, element),
         };
-        if let Some(touched) = &mut parts.touched {
-            touched.push(at);
+        if let Some(touched) = &mut subhistories.touched {
+            touched.push(index);
         }
-        &mut parts.all[at as usize]
+        &mut subhistories.all[index as usize]
     }
 }

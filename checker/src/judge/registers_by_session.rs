@@ -1,44 +1,48 @@
-//! The sessions of a history of registers, for the consistency levels.
+//! Converts a register history into the per-session accesses that the consistency level checks use.
 
-use super::by_key::{ByKey, parts};
+use super::by_key::{KeyIndex, parse_parts};
 use super::object::Object;
 use super::objects::{FailedCas, Registers};
 use super::outcome::UnsupportedOp;
 use crate::levels::{Access, SessionOp};
 use crate::model::RegisterOp;
 use crate::recorded::{History, Val};
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// The operations of all registers, by their calls, and their numbers in the history.
-pub(super) struct Accesses {
+/// The operations on all registers in invocation order, with their indices in the history.
+pub(super) struct RegisterAccesses {
     pub(super) ops: Vec<SessionOp<Val>>,
-    pub(super) numbers: Vec<u32>,
+    pub(super) op_indices: Vec<u32>,
     /// Whether a compare-and-set certainly failed.
-    pub(super) have_failed_cas: bool,
+    pub(super) has_failed_cas: bool,
 }
 
-/// Parses the operations as accesses of registers.
-pub(super) fn accesses(history: &History) -> Result<Accesses, UnsupportedOp> {
-    let registers = Registers::new(Val::NULL, FailedCas::DidNothing);
+/// Parses all operations of a history as register accesses.
+///
+/// # Errors
+///
+/// Fails if an operation is not a valid read, write or compare-and-set.
+pub(super) fn parse_accesses(history: &History) -> Result<RegisterAccesses, UnsupportedOp> {
+    let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
     let mut all: Vec<(u32, SessionOp<Val>)> = Vec::with_capacity(history.ops.len());
-    let mut have_failed_cas = false;
-    let by_key = ByKey::of(history);
+    let mut has_failed_cas = false;
+    let by_key = KeyIndex::new(history);
     for (key, key_ops) in (0..).zip(by_key.groups()) {
-        let Some(part) = parts(&registers, history, key_ops)?.all.pop() else {
+        let Some(part) = parse_parts(&registers, history, key_ops)?.all.pop() else {
             continue;
         };
         let is_cas = |(_, op): &(u32, RegisterOp<Val>)| matches!(op, RegisterOp::Cas { .. });
-        have_failed_cas |= part.failed.iter().any(is_cas);
-        let did = part.numbers.iter().zip(&part.ops);
-        let did = did.map(|(number, timed)| (*number, timed.ret, access(&timed.op)));
+        has_failed_cas |= part.failed.iter().any(is_cas);
+        let effective = part.op_indices.iter().zip(&part.ops);
+        let effective = effective.map(|(number, timed)| (*number, timed.ret, to_access(&timed.op)));
         let failed = part.failed.iter();
         let failed = failed.map(|(number, op)| {
             let ret = history.ops[*number as usize].ret;
-            (*number, ret, aborted(op))
+            (*number, ret, to_aborted_access(op))
         });
-        for (number, ret, access) in did.chain(failed) {
+        for (number, ret, access) in effective.chain(failed) {
             let recorded = &history.ops[number as usize];
-            let timed = Timed {
+            let timed = TimedOp {
                 call: recorded.call,
                 ret,
                 op: access,
@@ -56,54 +60,58 @@ pub(super) fn accesses(history: &History) -> Result<Accesses, UnsupportedOp> {
     }
     all.sort_unstable_by_key(|(number, _)| *number);
     let (numbers, ops) = all.into_iter().unzip();
-    Ok(Accesses {
+    Ok(RegisterAccesses {
         ops,
-        numbers,
-        have_failed_cas,
+        op_indices: numbers,
+        has_failed_cas,
     })
 }
 
-fn access(op: &RegisterOp<Val>) -> Access<Val> {
+fn to_access(op: &RegisterOp<Val>) -> Access<Val> {
     match *op {
         RegisterOp::Read(value) => Access::Read(value),
         RegisterOp::Write(value) => Access::Write(value),
         RegisterOp::Cas { from, to, .. } => Access::Update {
-            found: from,
+            read: from,
             written: to,
         },
     }
 }
 
-fn aborted(op: &RegisterOp<Val>) -> Access<Val> {
+fn to_aborted_access(op: &RegisterOp<Val>) -> Access<Val> {
     match *op {
         RegisterOp::Read(value) | RegisterOp::Write(value) => Access::Aborted(value),
         RegisterOp::Cas { to, .. } => Access::Aborted(to),
     }
 }
 
-/// `op 7 read 5 on n1`, or with its key: `op 7 read 5 (key "x") on n1`.
-pub(super) fn describe(
+/// Describes an access, as in `op 7 read 5 on n1`. With `with_key`, the result is
+/// `op 7 read 5 (key "x") on n1`.
+pub(super) fn describe_access(
     history: &History,
     number: u32,
-    timed: &Timed<Access<Val>>,
+    timed: &TimedOp<Access<Val>>,
     with_key: bool,
 ) -> String {
     let recorded = &history.ops[number as usize];
-    let show = |value| history.values.show(value);
-    let registers = Registers::new(Val::NULL, FailedCas::DidNothing);
-    let did = match timed.op {
-        Access::Read(value) => registers.did(&RegisterOp::Read(value), &history.values),
+    let show = |value| history.values.display(value);
+    let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
+    let action = match timed.op {
+        Access::Read(value) => registers.describe_op(&RegisterOp::Read(value), &history.values),
         Access::Write(value) | Access::Aborted(value) => {
-            registers.did(&RegisterOp::Write(value), &history.values)
+            registers.describe_op(&RegisterOp::Write(value), &history.values)
         }
-        Access::Update { found, written } => {
+        Access::Update {
+            read: found,
+            written,
+        } => {
             format!("changed {} to {}", show(found), show(written))
         }
     };
     match recorded.key {
         key if with_key && key != Val::NULL => {
-            history.describe(number, &format!("{did} (key {})", show(key)))
+            history.describe(number, &format!("{action} (key {})", show(key)))
         }
-        _ => history.describe(number, &did),
+        _ => history.describe(number, &action),
     }
 }

@@ -1,67 +1,68 @@
-//! Input of the checks: operations of sessions on registers.
+//! Input types for the consistency level checks.
 
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// An operation on the register of its key.
+/// An operation on a single register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Access<V> {
-    /// A read and the value it found.
+    /// A read that returned this value.
     Read(V),
-    /// A write.
+    /// A write of this value.
     Write(V),
-    /// An atomic read and write: a compare-and-set that succeeded, or an indeterminate one.
+    /// An atomic read-modify-write, that is, a successful or indeterminate compare-and-set.
     Update {
-        /// The value it found.
-        found: V,
-        /// The value it wrote.
+        /// The value read.
+        read: V,
+        /// The value written.
         written: V,
     },
-    /// An aborted write: it certainly did not happen.
+    /// A write that definitely did not take effect.
     Aborted(V),
 }
 
-/// An operation of a session.
+/// A register operation with its session, key and timing.
 ///
-/// A session invokes one operation after another: session order is the order of invocations. An
-/// indeterminate operation follows those before it, and precedes none: its process may have gone on
-/// while it was pending.
+/// Session order is the order of invocations within a session. An indeterminate operation follows
+/// the earlier operations of its session but does not precede the later ones, because the process
+/// may have continued while it was pending.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SessionOp<V> {
-    /// Its session.
+    /// The session that invoked the operation.
     pub session: u32,
-    /// Its register.
+    /// The key of the register.
     pub key: u32,
-    /// Invocation, return, and access.
-    pub timed: Timed<Access<V>>,
+    /// The access, with its invocation and return positions.
+    pub timed: TimedOp<Access<V>>,
 }
 
-/// A value was written twice or is the initial one, so reads do not identify their writes.
+/// The error for a write that repeats a value of its key, including the initial value. Reads of
+/// that value would not identify a single write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct NotUnique<V> {
-    /// The register.
+pub struct DuplicateWriteError<V> {
+    /// The key of the register.
     pub key: u32,
-    /// The value.
+    /// The repeated value.
     pub value: V,
-    /// The operations that wrote it, by number: two, or one that wrote the initial value.
+    /// The indices of the two writes. The first is `None` if the second wrote the initial value.
     pub ops: [Option<u32>; 2],
 }
 
 impl<V: Copy + Eq> Access<V> {
-    /// The value that it may have written.
+    /// Returns the value written, if any. An update that leaves the value unchanged is not a write.
     #[must_use]
-    pub fn written(&self) -> Option<V> {
+    pub fn written_value(&self) -> Option<V> {
         match *self {
             Self::Write(value) => Some(value),
-            Self::Update { found, written } if found != written => Some(written),
+            Self::Update { read, written } if read != written => Some(written),
             _ => None,
         }
     }
 
-    /// The value that it found.
+    /// Returns the value read, if any.
     #[must_use]
-    pub fn found(&self) -> Option<V> {
+    pub fn read_value(&self) -> Option<V> {
         match *self {
-            Self::Read(value) | Self::Update { found: value, .. } => Some(value),
+            Self::Read(value) | Self::Update { read: value, .. } => Some(value),
             _ => None,
         }
     }

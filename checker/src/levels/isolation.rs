@@ -1,42 +1,42 @@
-//! Isolation levels of transactions, and which of them imply which others.
+//! Transaction isolation levels and the implications between them.
 //!
-//! The definitions are those of Adya (1999), the `strong-session-` and `strong-` forms those of
-//! Daudjee and Salem (2004, 2006), and the names those of Elle (Kingsbury and Alvaro, 2020).
+//! The definitions follow Adya (1999). The `strong-session-` and `strong-` variants follow Daudjee
+//! and Salem (2004, 2006). The names match those in Elle (Kingsbury and Alvaro, 2020).
 
-/// Declares the levels: the name of each, its other names, the levels directly below it, and its
-/// meaning.
+/// Defines `Isolation` from a table. Each row has a level's name, its aliases, the levels it
+/// directly implies, and its description.
 macro_rules! isolation {
-    ($($level:ident = $word:literal $aliases:expr, [$($below:ident),*], $meaning:literal;)+) => {
-        /// An isolation level of transactions.
+    ($($level:ident = $name:literal $aliases:expr, [$($directly_implied:ident),*], $description:literal;)+) => {
+        /// A transaction isolation level.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Isolation {
-            $(#[doc = $meaning] $level,)+
+            $(#[doc = $description] $level,)+
         }
 
         impl Isolation {
-            /// All levels, weaker ones before those that imply them.
+            /// All levels, ordered so that each comes after the levels it implies.
             pub const ALL: &'static [Self] = &[$(Self::$level,)+];
 
-            /// The name in reports.
+            /// Returns the name used in reports, such as `read-committed`.
             #[must_use]
-            pub fn word(self) -> &'static str {
-                match self { $(Self::$level => $word,)+ }
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$level => $name,)+ }
             }
 
-            /// Its other names.
+            /// Returns the alternative names of the level, such as `PL-2`.
             #[must_use]
             pub fn aliases(self) -> &'static [&'static str] {
                 match self { $(Self::$level => &$aliases,)+ }
             }
 
-            /// What it guarantees, in plain words.
+            /// Returns a one-line description of the guarantee.
             #[must_use]
-            pub fn meaning(self) -> &'static str {
-                match self { $(Self::$level => $meaning,)+ }
+            pub fn description(self) -> &'static str {
+                match self { $(Self::$level => $description,)+ }
             }
 
-            fn below(self) -> &'static [Self] {
-                match self { $(Self::$level => &[$(Self::$below),*],)+ }
+            fn directly_implied(self) -> &'static [Self] {
+                match self { $(Self::$level => &[$(Self::$directly_implied),*],)+ }
             }
         }
     };
@@ -89,7 +89,7 @@ isolation! {
 }
 
 impl Isolation {
-    /// Whether every history of this level is one of the other level too.
+    /// Returns whether every history that satisfies this level also satisfies `other`.
     ///
     /// ```
     /// use checker::Isolation;
@@ -98,13 +98,18 @@ impl Isolation {
     /// ```
     #[must_use]
     pub fn implies(self, other: Self) -> bool {
-        self == other || self > other && self.below().iter().any(|below| below.implies(other))
+        self == other
+            || self > other
+                && self
+                    .directly_implied()
+                    .iter()
+                    .any(|below| below.implies(other))
     }
 
-    /// The level with this name or alias.
+    /// Returns the level with this name or alias.
     #[must_use]
-    pub fn of(word: &str) -> Option<Self> {
-        let is_called = |level: &Self| level.word() == word || level.aliases().contains(&word);
-        Self::ALL.iter().copied().find(is_called)
+    pub fn from_name(name: &str) -> Option<Self> {
+        let has_name = |level: &Self| level.as_str() == name || level.aliases().contains(&name);
+        Self::ALL.iter().copied().find(has_name)
     }
 }

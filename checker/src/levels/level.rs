@@ -1,43 +1,45 @@
-//! Consistency levels, and which of them imply which others.
+//! Consistency levels and the implications between them.
 
 use super::Isolation;
 
-/// A consistency level of a store of registers by key, or an isolation level of transactions.
+/// A consistency level for a key-value store of registers, or a transaction isolation level.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
     /// Every operation has a linearization point between its invocation and its return (Herlihy and
     /// Wing, 1990).
     #[default]
     Linearizable,
-    /// One total order of all operations keeps the order of each session (Lamport, 1979).
+    /// All operations appear in one total order that respects session order (Lamport, 1979).
     Sequential,
-    /// A read finds a value that was not overwritten before it began: for each read alone there is
-    /// an order of the writes that agrees with real time (Lamport, 1986; with many writers: Shao,
-    /// Pierce and Welch, 2003, the weakest of their conditions).
+    /// A read never returns a value that was overwritten before the read started (Lamport, 1986).
+    /// Each read may use its own order of the writes, as long as that order respects real time.
+    /// This is the weakest multi-writer condition of Shao, Pierce and Welch (2003).
     Regular,
-    /// Causal convergence: one total order of all writes decides which of the known writes is read
-    /// (Bouajjani and others, 2017, "CCv").
+    /// Causal convergence (CCv): a read returns the last write in its causal past, according to one
+    /// total order of all writes (Bouajjani et al., 2017).
     CausalConvergence,
-    /// Causal memory: one order of its causal past explains all reads of a session (Ahamad and
-    /// others, 1995; Bouajjani and others, 2017, "CM").
+    /// Causal memory (CM): one ordering of a session's causal past explains all its reads (Ahamad
+    /// et al., 1995; Bouajjani et al., 2017).
     CausalMemory,
-    /// Causal consistency: an order of its causal past explains each read by itself (Bouajjani and
-    /// others, 2017, "CC").
+    /// Causal consistency (CC): each read is explained by some ordering of its causal past, which
+    /// may differ between reads (Bouajjani et al., 2017).
     Causal,
-    /// PRAM: each session sees the writes of each other session in their order (Lipton and
-    /// Sandberg, 1988).
+    /// Pipelined RAM: every session observes each other session's writes in the order they were
+    /// issued (Lipton and Sandberg, 1988).
     Pram,
-    /// A session sees its own writes, or newer ones (Terry and others, 1994, as the next three).
+    /// A session observes its own writes, or newer ones. This is one of the four session guarantees
+    /// of Terry et al. (1994).
     ReadYourWrites,
-    /// A session that saw a version never sees an older one.
+    /// After a session observes a version, it never observes an older one.
     MonotonicReads,
-    /// A session that saw a write sees the earlier writes of the same writer.
+    /// A session that observes a write also observes the writer's earlier writes.
     MonotonicWrites,
-    /// A session that saw a write sees what its writer had read before.
+    /// A session that observes a write also observes the versions that the writer had read before
+    /// it.
     WritesFollowReads,
-    /// When a key is no longer written, all sessions converge to the same value.
+    /// Once writes to a key stop, all sessions converge to the same value.
     Eventual,
-    /// A level of transactions, which is compared with no level of single operations.
+    /// A transaction isolation level. It is not comparable with the other variants.
     Isolation(Isolation),
 }
 
@@ -47,7 +49,7 @@ use Level::{
 };
 
 impl Level {
-    /// All levels of single operations, stronger ones before those that they imply.
+    /// All non-transactional levels, ordered so that each comes before the levels it implies.
     pub const ALL: [Self; 12] = [
         Linearizable,
         Sequential,
@@ -63,9 +65,11 @@ impl Level {
         Eventual,
     ];
 
-    /// Whether every history of this level is one of the other level too. Every level implies
-    /// itself. Some are not comparable: a regular store may violate all other levels, and a
-    /// sequential one may return stale values without bound.
+    /// Returns whether every history that satisfies this level also satisfies `other`.
+    ///
+    /// This is a partial order, so some levels are not comparable. For example, a regular store may
+    /// violate every other level, and a sequentially consistent store may return arbitrarily stale
+    /// values.
     ///
     /// ```
     /// use checker::levels::Level;
@@ -77,11 +81,11 @@ impl Level {
     pub fn implies(self, other: Self) -> bool {
         match (self, other) {
             (Self::Isolation(strong), Self::Isolation(weak)) => strong.implies(weak),
-            _ => self == other || self.implied().contains(&other),
+            _ => self == other || self.implied_levels().contains(&other),
         }
     }
 
-    fn implied(self) -> &'static [Self] {
+    fn implied_levels(self) -> &'static [Self] {
         match self {
             Linearizable => &Self::ALL,
             Sequential => &[
@@ -109,7 +113,8 @@ impl Level {
                 MonotonicWrites,
                 WritesFollowReads,
             ],
-            // A session may see two concurrent writes in turn, again and again.
+            // Monotonic reads is not implied: a session may alternate between two concurrent
+            // writes.
             Causal => &[ReadYourWrites, MonotonicWrites, WritesFollowReads],
             Pram => &[ReadYourWrites, MonotonicReads, MonotonicWrites],
             Regular
@@ -122,9 +127,9 @@ impl Level {
         }
     }
 
-    /// The name in reports.
+    /// Returns the name used in reports, such as `read-your-writes`.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Linearizable => "linearizable",
             Sequential => "sequential",
@@ -138,11 +143,11 @@ impl Level {
             MonotonicWrites => "monotonic-writes",
             WritesFollowReads => "writes-follow-reads",
             Eventual => "eventual",
-            Self::Isolation(level) => level.word(),
+            Self::Isolation(level) => level.as_str(),
         }
     }
 
-    /// What a history of this level is called in a sentence.
+    /// Returns the phrase that completes "the history is ...", such as `causally consistent`.
     #[must_use]
     pub fn adjective(self) -> &'static str {
         match self {
@@ -156,13 +161,13 @@ impl Level {
             MonotonicWrites => "consistent with monotonic writes",
             WritesFollowReads => "consistent with writes-follow-reads",
             Eventual => "eventually consistent",
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 
-    /// What it guarantees, in plain words.
+    /// Returns a one-line description of the guarantee.
     #[must_use]
-    pub fn meaning(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Linearizable => {
                 "the system behaves like a single copy, and reads return the latest state"
@@ -184,14 +189,14 @@ impl Level {
                 "a client that sees a write also sees the values its writer had read"
             }
             Eventual => "once writes stop, all clients eventually read the same value",
-            Self::Isolation(level) => level.meaning(),
+            Self::Isolation(level) => level.description(),
         }
     }
 
-    /// The level of single operations with this name.
+    /// Returns the non-transactional level with this name.
     #[must_use]
-    pub fn of(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|level| level.word() == word)
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|level| level.as_str() == name)
     }
 }
 
@@ -200,7 +205,7 @@ mod tests {
     use super::Level;
 
     #[test]
-    fn what_is_implied_by_what_is_implied_is_implied() {
+    fn implication_is_transitive_and_antisymmetric() {
         for a in Level::ALL {
             for b in Level::ALL {
                 for c in Level::ALL {
@@ -213,15 +218,15 @@ mod tests {
     }
 
     #[test]
-    fn levels_are_known_by_their_names() {
+    fn names_round_trip() {
         for level in Level::ALL {
-            assert_eq!(Level::of(level.word()), Some(level));
+            assert_eq!(Level::from_name(level.as_str()), Some(level));
         }
-        assert_eq!(Level::of("perfect"), None);
+        assert_eq!(Level::from_name("perfect"), None);
     }
 
     #[test]
-    fn the_stronger_stand_first() {
+    fn all_lists_stronger_levels_first() {
         for (at, level) in Level::ALL.iter().enumerate() {
             assert!(
                 Level::ALL[..at]

@@ -1,25 +1,30 @@
-//! Linearizability, key by key (it is local: Herlihy and Wing, 1990, theorem 1).
+//! Checks linearizability one key at a time, which suffices because linearizability is a local
+//! property (Herlihy and Wing, 1990, theorem 1).
 
 use std::hash::Hash;
 
 use super::input::{Access, SessionOp};
 use super::witness::{LevelAnomaly, Step, Witness};
 use crate::model::{Register, RegisterOp};
-use crate::rules::{self, Ruling, register};
-use crate::timed::Timed;
+use crate::rules::{self, FastPathResult, register};
+use crate::timed::TimedOp;
 
-/// Result of the check.
-pub(super) enum Found<V> {
+/// The result of the linearizability check.
+pub(super) enum LinearizabilityResult<V> {
     /// Every register is linearizable.
     Holds,
-    /// One register is not.
-    Broken(Witness<V>),
-    /// The rule does not apply.
+    /// At least one register is not linearizable.
+    Violated(Witness<V>),
+    /// The register fast path does not apply.
     Unknown,
 }
 
-/// Checks all keys.
-pub(super) fn judge<V: Copy + Eq + Hash>(initial: V, ops: &[SessionOp<V>]) -> Found<V> {
+/// Checks each key with the register fast path, stopping at the first key that fails or cannot be
+/// decided.
+pub(super) fn check<V: Copy + Eq + Hash>(
+    initial: V,
+    ops: &[SessionOp<V>],
+) -> LinearizabilityResult<V> {
     let mut order: Vec<u32> = (0..ops.len() as u32).collect();
     order.retain(|op| {
         let timed = &ops[*op as usize].timed;
@@ -30,79 +35,81 @@ pub(super) fn judge<V: Copy + Eq + Hash>(initial: V, ops: &[SessionOp<V>]) -> Fo
     for numbers in order.chunk_by(same_key) {
         let part: Vec<_> = numbers
             .iter()
-            .filter_map(|op| register_op(&ops[*op as usize].timed))
+            .filter_map(|op| to_register_op(&ops[*op as usize].timed))
             .collect();
-        match register::judge(&Register { initial }, &part, false) {
-            Some(Ruling::Linearizable(_)) => {}
-            Some(Ruling::Impossible(found)) => {
-                return Found::Broken(convert_witness(ops, numbers, &found));
+        match register::check(&Register { initial }, &part, false) {
+            Some(FastPathResult::Linearizable(_)) => {}
+            Some(FastPathResult::NotLinearizable(witness)) => {
+                return LinearizabilityResult::Violated(convert_witness(ops, numbers, &witness));
             }
-            None => return Found::Unknown,
+            None => return LinearizabilityResult::Unknown,
         }
     }
-    Found::Holds
+    LinearizabilityResult::Holds
 }
 
-fn register_op<V: Copy + Eq>(timed: &Timed<Access<V>>) -> Option<Timed<RegisterOp<V>>> {
+fn to_register_op<V: Copy + Eq>(timed: &TimedOp<Access<V>>) -> Option<TimedOp<RegisterOp<V>>> {
     let op = match timed.op {
         Access::Read(value) => RegisterOp::Read(value),
         Access::Write(value) => RegisterOp::Write(value),
-        Access::Update { found, written } => RegisterOp::Cas {
-            from: found,
+        Access::Update { read, written } => RegisterOp::Cas {
+            from: read,
             to: written,
             succeeded: (!timed.is_indeterminate()).then_some(true),
         },
         Access::Aborted(_) => return None,
     };
     let (call, ret) = (timed.call, timed.ret);
-    Some(Timed { call, ret, op })
+    Some(TimedOp { call, ret, op })
 }
 
-/// Converts a witness of the rule for registers.
+/// Converts a witness from the register fast path. `numbers` maps its operation indices to indices
+/// in `ops`.
 fn convert_witness<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     numbers: &[u32],
-    found: &rules::Witness<RegisterOp<V>>,
+    witness: &rules::Witness<RegisterOp<V>>,
 ) -> Witness<V> {
-    let mut all: Vec<u32> = Vec::new();
-    let mut proof = Vec::new();
-    for timed in &found.proof {
-        let is_it = |op: &&u32| {
+    let mut indices: Vec<u32> = Vec::new();
+    let mut witness_ops = Vec::new();
+    for timed in &witness.subhistory {
+        let is_match = |op: &&u32| {
             let known = &ops[**op as usize].timed;
             known.call == timed.call && known.ret == timed.ret
         };
-        let Some(&number) = numbers.iter().find(is_it) else {
+        let Some(&number) = numbers.iter().find(is_match) else {
             continue;
         };
-        all.push(number);
+        indices.push(number);
         let mut op = ops[number as usize];
         if let (RegisterOp::Write(value), Access::Update { .. }) = (timed.op, op.timed.op) {
             op.timed.op = Access::Write(value);
         }
-        proof.push(op);
+        witness_ops.push(op);
     }
     Witness {
-        flaw: LevelAnomaly::Register(found.kind),
-        steps: steps(&all, &proof),
-        ops: found.ops.iter().map(|op| numbers[*op as usize]).collect(),
-        proof,
+        anomaly: LevelAnomaly::Register(witness.kind),
+        steps: build_steps(&indices, &witness_ops),
+        ops: witness.ops.iter().map(|op| numbers[*op as usize]).collect(),
+        subhistory: witness_ops,
     }
 }
 
-/// Reads-from and real-time steps of a witness, without those that follow by transitivity.
-fn steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<Step> {
+/// Returns the reads-from and real-time steps of a witness, omitting real-time steps that follow by
+/// transitivity.
+fn build_steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<Step> {
     let mut steps = Vec::new();
     for (read, op) in numbers.iter().zip(ops) {
-        let Some(value) = op.timed.op.found() else {
+        let Some(value) = op.timed.op.read_value() else {
             continue;
         };
-        let wrote = |op: &SessionOp<V>| op.timed.op.written() == Some(value);
+        let wrote = |op: &SessionOp<V>| op.timed.op.written_value() == Some(value);
         steps.push(match ops.iter().position(wrote) {
-            Some(at) => Step::ReadFrom {
+            Some(at) => Step::ReadsFrom {
                 write: numbers[at],
                 read: *read,
             },
-            None => Step::FoundInitial { read: *read },
+            None => Step::InitialRead { read: *read },
         });
     }
     for (a, first) in numbers.iter().zip(ops) {
@@ -111,7 +118,7 @@ fn steps<V: Copy + Eq>(numbers: &[u32], ops: &[SessionOp<V>]) -> Vec<Step> {
                 |c: &SessionOp<V>| first.timed.precedes(&c.timed) && c.timed.precedes(&then.timed);
             if first.timed.precedes(&then.timed) && !ops.iter().any(is_between) {
                 let (first, then) = (*a, *b);
-                steps.push(Step::RealTime { first, then });
+                steps.push(Step::RealTimeOrder { first, then });
             }
         }
     }

@@ -1,4 +1,5 @@
-//! Consistency levels of a store of registers by key, and witnesses of their violations.
+//! Checks a key-value store of registers against consistency levels and builds witnesses for
+//! violations.
 //!
 //! ```text
 //! linearizable ─┬─► sequential ─┬─► causal convergence ─┬─► causal
@@ -12,14 +13,16 @@
 //! PRAM ───► read your writes, monotonic writes, monotonic reads
 //! ```
 //!
-//! [`Level::implies`] is the exact relation. Values have to be unique, so that a read identifies
-//! the write it reads from. Then all but the sequential level are decided exactly, most of them in
-//! near `O(nk)` for n operations of k concurrent sessions, with witnesses of a few operations. All
-//! work draws from the budget, and what exceeds it is unknown. Indeterminate operations are treated
-//! exactly: an indeterminate write counts if an operation that counts read it, and then precedes no
-//! other of its session; an indeterminate read is ignored.
+//! [`Level::implies`] defines the exact relation. Written values must be unique per key, so that
+//! each read identifies the write it reads from. With unique values, every level except sequential
+//! consistency has an exact decision procedure. Most take about `O(nk)` time for n operations and k
+//! concurrent sessions, and produce witnesses of a few operations. A level is unknown if its check
+//! exhausts the budget.
 //!
-//! No level allows thin-air reads (of values that were never written) or aborted reads.
+//! An indeterminate write is included only if another included operation read its value. It does
+//! not precede any other operation in session order. Indeterminate reads are ignored.
+//!
+//! Every level forbids thin-air reads (of values that were never written) and aborted reads.
 //!
 //! ```
 //! use checker::levels::{Access, Level, SessionOp, Standing, judge};
@@ -62,10 +65,10 @@ mod tests;
 mod views;
 mod witness;
 
-pub use input::{Access, NotUnique, SessionOp};
+pub use input::{Access, DuplicateWriteError, SessionOp};
 pub use isolation::Isolation;
 pub use level::Level;
-pub(crate) use report::judge_some;
-pub use report::{Report, Standing, Why, judge};
-pub use staleness::{Quantiles, Staleness, staleness};
+pub(crate) use report::check_selected;
+pub use report::{ConsistencyReport, LevelStatus, UnknownReason, check_all};
+pub use staleness::{Quantiles, Staleness, measure_staleness};
 pub use witness::{LevelAnomaly, Step, Witness};

@@ -1,4 +1,4 @@
-//! The partial order of operations: session order, reads-from, and derived edges.
+//! A partial order on operations, built from session order, reads-from and derived edges.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -6,95 +6,101 @@ use std::collections::BinaryHeap;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::witness::{Step, reads_from};
+use super::witness::{Step, reads_from_step};
 use crate::budget::Budget;
 
-/// A derived edge: it follows from others.
+/// An ordering constraint that is inferred from other edges or assumed during a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Forced {
+pub(super) struct DerivedEdge {
     pub to: u32,
     pub from: u32,
-    /// It follows from edges of smaller ages. Session order and reads-from have none.
-    pub age: u32,
-    pub why: Why,
+    /// The derivation round. An edge follows only from session order, reads-from and edges of
+    /// earlier rounds.
+    pub round: u32,
+    pub reason: EdgeReason,
 }
 
-/// Why a derived edge holds.
+/// The justification for a derived edge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Why {
-    /// Write dependency: this read comes after the first write and found the second.
+pub(super) enum EdgeReason {
+    /// A write-write dependency. The given read comes after the source write but observed the
+    /// target write.
     WriteDependency(u32),
-    /// Anti-dependency: the read found this write, which comes before the other one.
+    /// A read-write dependency. The source read observed the given write, which comes before the
+    /// target write.
     AntiDependency(u32),
-    /// An assumption that is tried.
+    /// A tentative ordering chosen by the search.
     Assumed,
 }
 
 /// A partial order of the nodes of a dependency graph.
-pub(super) struct Order<'a> {
+pub(super) struct PartialOrder<'a> {
     graph: &'a DependencyGraph,
-    /// If set, only the reads-from edges of this session count.
-    reader: Option<u32>,
+    /// If set, only reads-from edges into this session are included.
+    reader_session: Option<u32>,
     /// Derived edges, sorted by target.
-    forced: Vec<Forced>,
+    derived: Vec<DerivedEdge>,
     budget: &'a Budget<'a>,
 }
 
-/// Budget steps per visited operation.
-const COST: u64 = 16;
+/// Budget steps charged per visited node.
+const VISIT_COST: u64 = 16;
 
-impl<'a> Order<'a> {
+impl<'a> PartialOrder<'a> {
     pub(super) fn new(
         graph: &'a DependencyGraph,
-        reader: Option<u32>,
-        mut forced: Vec<Forced>,
+        reader_session: Option<u32>,
+        mut derived: Vec<DerivedEdge>,
         budget: &'a Budget<'a>,
     ) -> Self {
-        forced.sort_unstable();
-        forced.dedup_by_key(|edge| (edge.to, edge.from));
+        derived.sort_unstable();
+        derived.dedup_by_key(|edge| (edge.to, edge.from));
         Self {
             graph,
-            reader,
-            forced,
+            reader_session,
+            derived,
             budget,
         }
     }
 
-    /// The derived edges, each once.
-    pub(super) fn into_forced(self) -> Vec<Forced> {
-        self.forced
+    /// Returns the derived edges, sorted by target and deduplicated.
+    pub(super) fn into_derived_edges(self) -> Vec<DerivedEdge> {
+        self.derived
     }
 
-    /// The derived edges that end at a node.
-    pub(super) fn forced_to(&self, node: u32) -> &[Forced] {
-        let begin = self.forced.partition_point(|edge| edge.to < node);
-        let length = self.forced[begin..].partition_point(|edge| edge.to == node);
-        &self.forced[begin..begin + length]
+    /// Returns the derived edges that end at `node`.
+    pub(super) fn incoming_derived_edges(&self, node: u32) -> &[DerivedEdge] {
+        let start = self.derived.partition_point(|edge| edge.to < node);
+        let length = self.derived[start..].partition_point(|edge| edge.to == node);
+        &self.derived[start..start + length]
     }
 
-    /// Whether the reads-from edge of a node counts.
+    /// Returns whether the order includes the reads-from edge into a node.
     fn includes_read(&self, at: u32) -> bool {
         let node = self.graph.node(at);
         let is_own = |reader| node.session == reader && !node.is_indeterminate;
-        self.reader.is_none_or(is_own)
+        self.reader_session.is_none_or(is_own)
     }
 
-    /// The direct predecessors of a node, each with the cost of explaining its edge.
-    fn before(&self, at: u32, age: u32) -> impl Iterator<Item = (u32, u32)> {
+    /// Returns the direct predecessors of a node, each with the cost of explaining its edge.
+    /// Includes only derived edges from before `round`.
+    fn predecessors(&self, at: u32, round: u32) -> impl Iterator<Item = (u32, u32)> {
         let node = self.graph.node(at);
-        let from = (self.includes_read(at) && node.from < INITIAL).then_some((node.from, 1));
-        let before = (node.before != NONE).then_some((node.before, 0));
-        let forced = self.forced_to(at).iter();
-        let forced = forced.filter(move |edge| edge.age < age);
+        let from = (self.includes_read(at) && node.source < INITIAL).then_some((node.source, 1));
+        let before = (node.prev != NONE).then_some((node.prev, 0));
+        let derived = self.incoming_derived_edges(at).iter();
+        let derived = derived.filter(move |edge| edge.round < round);
         before
             .into_iter()
             .chain(from)
-            .chain(forced.map(|edge| (edge.from, 3)))
+            .chain(derived.map(|edge| (edge.from, 3)))
     }
 
-    /// The path from one node to another that costs least to explain, or a cycle if both are the
-    /// same. Uses edges below an age. `None` also if the budget runs out.
-    pub(super) fn path(&self, from: u32, to: u32, age: u32) -> Option<Vec<u32>> {
+    /// Returns the path from `from` to `to` that is cheapest to explain, or a cycle if they are
+    /// equal. Uses only derived edges from before `round`.
+    ///
+    /// Returns `None` if there is no path or the budget runs out.
+    pub(super) fn shortest_path(&self, from: u32, to: u32, round: u32) -> Option<Vec<u32>> {
         // Dijkstra's algorithm, backwards, because edges are stored by target.
         let mut open = BinaryHeap::new();
         let mut next: FxHashMap<u32, (u32, u32)> = FxHashMap::default();
@@ -102,16 +108,16 @@ impl<'a> Order<'a> {
         let mut done = FxHashSet::default();
         while let Some(Reverse((cost, at))) = open.pop() {
             if at == from && next.contains_key(&from) {
-                return Some(Self::unwind(&next, from, to));
+                return Some(Self::reconstruct_path(&next, from, to));
             }
             if !done.insert(at) {
                 continue;
             }
-            if !self.budget.allows(COST) {
+            if !self.budget.try_spend(VISIT_COST) {
                 return None;
             }
-            for (before, more) in self.before(at, age) {
-                let cost = cost + more;
+            for (before, edge_cost) in self.predecessors(at, round) {
+                let cost = cost + edge_cost;
                 let is_better = next.get(&before).is_none_or(|(known, _)| cost < *known);
                 if is_better && (before == from || !done.contains(&before)) {
                     next.insert(before, (cost, at));
@@ -122,7 +128,7 @@ impl<'a> Order<'a> {
         None
     }
 
-    fn unwind(next: &FxHashMap<u32, (u32, u32)>, from: u32, to: u32) -> Vec<u32> {
+    fn reconstruct_path(next: &FxHashMap<u32, (u32, u32)>, from: u32, to: u32) -> Vec<u32> {
         let mut path = vec![from];
         let mut at = from;
         loop {
@@ -134,22 +140,22 @@ impl<'a> Order<'a> {
         }
     }
 
-    /// A path as steps, with the steps that justify its derived edges.
+    /// Converts a path to witness steps, including the steps that justify its derived edges.
     pub(super) fn explain(&self, path: &[u32]) -> Vec<Step> {
         let mut steps = Vec::new();
         let mut paths = vec![path.to_vec()];
-        let mut known = FxHashSet::default();
+        let mut explained = FxHashSet::default();
         while let Some(path) = paths.pop() {
             let mut at = 0;
             while at + 1 < path.len() {
-                let run = self.run(&path[at..]);
+                let run = self.session_prefix_len(&path[at..]);
                 let (first, then) = (path[at], path[at + run.max(1)]);
                 if run > 0 {
                     let [first, then] = [first, then].map(|node| self.graph.node(node).op);
-                    steps.push(Step::Session { first, then });
-                } else if self.graph.node(then).from == first && self.includes_read(then) {
-                    steps.extend(reads_from(self.graph, then));
-                } else if known.insert((first, then)) {
+                    steps.push(Step::SessionOrder { first, then });
+                } else if self.graph.node(then).source == first && self.includes_read(then) {
+                    steps.extend(reads_from_step(self.graph, then));
+                } else if explained.insert((first, then)) {
                     self.justify(first, then, &mut steps, &mut paths);
                 }
                 at += run.max(1);
@@ -158,63 +164,71 @@ impl<'a> Order<'a> {
         steps
     }
 
-    /// Number of steps in session order at the beginning of a path.
-    fn run(&self, path: &[u32]) -> usize {
-        let is_step = |pair: &&[u32]| self.graph.node(pair[1]).before == pair[0];
+    /// Returns the number of consecutive session-order edges at the start of `path`.
+    fn session_prefix_len(&self, path: &[u32]) -> usize {
+        let is_step = |pair: &&[u32]| self.graph.node(pair[1]).prev == pair[0];
         path.windows(2).take_while(is_step).count()
     }
 
     fn justify(&self, first: u32, then: u32, steps: &mut Vec<Step>, paths: &mut Vec<Vec<u32>>) {
-        let edge = self.forced_to(then).iter().find(|edge| edge.from == first);
+        let edge = self
+            .incoming_derived_edges(then)
+            .iter()
+            .find(|edge| edge.from == first);
         let Some(edge) = edge else {
             return;
         };
         let op = |node| self.graph.node(node).op;
-        let (read, begin, end, step) = match edge.why {
-            Why::WriteDependency(read) => {
+        let (read, start, end, step) = match edge.reason {
+            EdgeReason::WriteDependency(read) => {
                 let (older, newer) = (op(first), op(then));
-                let step = Step::Overwritten {
+                let step = Step::WriteDependency {
                     older,
                     newer,
                     read: op(read),
                 };
                 (read, first, read, step)
             }
-            Why::AntiDependency(write) => {
+            EdgeReason::AntiDependency(write) => {
                 let (read, write_op) = (op(first), op(then));
-                let step = Step::NotYet {
+                let step = Step::AntiDependency {
                     read,
                     write: write_op,
                 };
                 (first, write, then, step)
             }
-            Why::Assumed => return,
+            EdgeReason::Assumed => return,
         };
-        steps.extend(reads_from(self.graph, read));
+        steps.extend(reads_from_step(self.graph, read));
         steps.push(step);
         // The initial value comes before all others.
-        if begin != INITIAL {
-            paths.extend(self.path(begin, end, edge.age));
+        if start != INITIAL {
+            paths.extend(self.shortest_path(start, end, edge.round));
         }
     }
 
-    /// By node: whether it is on a cycle.
-    pub(super) fn cycles(&self) -> Vec<bool> {
-        let mut is_on = vec![false; self.graph.nodes.len()];
-        for part in self.components(0..is_on.len() as u32, None) {
-            part.iter().for_each(|node| is_on[*node as usize] = true);
+    /// Returns, for each node, whether it lies on a cycle.
+    pub(super) fn cycle_membership(&self) -> Vec<bool> {
+        let mut is_on_cycle = vec![false; self.graph.nodes.len()];
+        for part in self.strongly_connected_components(0..is_on_cycle.len() as u32, None) {
+            part.iter()
+                .for_each(|node| is_on_cycle[*node as usize] = true);
         }
-        is_on
+        is_on_cycle
     }
 
-    /// Whether a derived edge is on a cycle. All nodes of a cycle are in one group.
+    /// Returns whether a cycle is reachable backwards from a derived edge. `groups` assigns each
+    /// node to a group, and edges between groups are ignored.
     pub(super) fn has_cycle(&self, groups: &[u32]) -> bool {
-        let roots = self.forced.iter().map(|edge| edge.to);
-        !self.components(roots, Some(groups)).is_empty()
+        let roots = self.derived.iter().map(|edge| edge.to);
+        !self
+            .strongly_connected_components(roots, Some(groups))
+            .is_empty()
     }
 
-    /// Strongly connected components of several nodes (Tarjan, 1972), without recursion.
-    fn components(
+    /// Returns the strongly connected components with more than one node, using an iterative
+    /// version of Tarjan's algorithm (1972).
+    fn strongly_connected_components(
         &self,
         roots: impl Iterator<Item = u32>,
         groups: Option<&[u32]>,
@@ -223,7 +237,7 @@ impl<'a> Order<'a> {
         let mut index = vec![0u32; count];
         let mut low = vec![0u32; count];
         let mut is_on_stack = vec![false; count];
-        let (mut stack, mut parts) = (Vec::new(), Vec::new());
+        let (mut stack, mut components) = (Vec::new(), Vec::new());
         let mut next_index = 0;
         let is_same_group = |one: u32, other: u32| {
             groups.is_none_or(|groups| groups[one as usize] == groups[other as usize])
@@ -232,7 +246,7 @@ impl<'a> Order<'a> {
             if index[root as usize] != 0 {
                 continue;
             }
-            // A node, and the number of its edges that were followed.
+            // The DFS stack holds each node and the number of its edges followed so far.
             let mut calls = vec![(root, 0)];
             while let Some((node, followed)) = calls.pop() {
                 let at = node as usize;
@@ -242,9 +256,9 @@ impl<'a> Order<'a> {
                     is_on_stack[at] = true;
                     stack.push(node);
                 }
-                let Some(before) = self.slot(node, followed) else {
+                let Some(before) = self.nth_predecessor(node, followed) else {
                     if low[at] == index[at] {
-                        parts.extend(component(&mut stack, node, &mut is_on_stack));
+                        components.extend(pop_component(&mut stack, node, &mut is_on_stack));
                     }
                     if let Some((caller, _)) = calls.last() {
                         let caller = *caller as usize;
@@ -264,48 +278,55 @@ impl<'a> Order<'a> {
                 }
             }
         }
-        parts
+        components
     }
 
-    /// The predecessor of a node in a slot, or [`NONE`] in an empty slot; `None` after the last.
-    fn slot(&self, at: u32, slot: usize) -> Option<u32> {
+    /// Returns the predecessor in an edge slot. Slot 0 is session order, slot 1 is reads-from, and
+    /// the rest are derived edges. Returns [`NONE`] for an empty slot and `None` past the last
+    /// slot.
+    fn nth_predecessor(&self, at: u32, slot: usize) -> Option<u32> {
         let node = self.graph.node(at);
         match slot {
-            0 => Some(node.before),
-            1 if self.includes_read(at) && node.from < INITIAL => Some(node.from),
+            0 => Some(node.prev),
+            1 if self.includes_read(at) && node.source < INITIAL => Some(node.source),
             1 => Some(NONE),
-            slot => self.forced_to(at).get(slot - 2).map(|edge| edge.from),
+            slot => self
+                .incoming_derived_edges(at)
+                .get(slot - 2)
+                .map(|edge| edge.from),
         }
     }
 
-    /// A short cycle as steps, if there is one. Only one operation of it if the budget runs out.
-    pub(super) fn cycle(&self) -> Option<Vec<Step>> {
-        let is_on = self.cycles();
-        let is_inner = |edge: &&Forced| is_on[edge.from as usize] && is_on[edge.to as usize];
-        let forced = self.forced.iter().filter(is_inner).map(|edge| edge.to);
-        let all = (0..is_on.len() as u32).filter(|node| is_on[*node as usize]);
-        let begins: Vec<u32> = forced.chain(all).take(TRIES).collect();
-        let cycles = begins.iter().filter_map(|begin| {
-            let path = self.path(*begin, *begin, NONE)?;
+    /// Returns the steps of a short cycle, if there is one. If the budget runs out, the result
+    /// names only one operation on a cycle.
+    pub(super) fn find_cycle(&self) -> Option<Vec<Step>> {
+        let is_on_cycle = self.cycle_membership();
+        let is_inner =
+            |edge: &&DerivedEdge| is_on_cycle[edge.from as usize] && is_on_cycle[edge.to as usize];
+        let targets = self.derived.iter().filter(is_inner).map(|edge| edge.to);
+        let all = (0..is_on_cycle.len() as u32).filter(|node| is_on_cycle[*node as usize]);
+        let starts: Vec<u32> = targets.chain(all).take(MAX_CYCLE_CANDIDATES).collect();
+        let cycles = starts.iter().filter_map(|start| {
+            let path = self.shortest_path(*start, *start, NONE)?;
             let mut steps = self.explain(&path);
             steps.push(Step::Cycle {
-                op: self.graph.node(*begin).op,
+                op: self.graph.node(*start).op,
             });
             Some(steps)
         });
-        let first = || begins.first().map(|begin| self.graph.node(*begin).op);
-        let no_more = || first().map(|op| vec![Step::Cycle { op }]);
-        cycles.min_by_key(Vec::len).or_else(no_more)
+        let first = || starts.first().map(|start| self.graph.node(*start).op);
+        let fallback = || first().map(|op| vec![Step::Cycle { op }]);
+        cycles.min_by_key(Vec::len).or_else(fallback)
     }
 }
 
-/// Maximum number of nodes from which a cycle is searched, to find a short one.
-const TRIES: usize = 8;
+/// Maximum number of start nodes to try when looking for a short cycle.
+const MAX_CYCLE_CANDIDATES: usize = 8;
 
-/// Pops a component from the stack. `None` if it is a single node.
-fn component(stack: &mut Vec<u32>, root: u32, is_on_stack: &mut [bool]) -> Option<Vec<u32>> {
-    let begin = stack.iter().rposition(|node| *node == root)?;
-    let part = stack.split_off(begin);
+/// Pops the component of `root` from the stack. Returns `None` if it has only one node.
+fn pop_component(stack: &mut Vec<u32>, root: u32, is_on_stack: &mut [bool]) -> Option<Vec<u32>> {
+    let start = stack.iter().rposition(|node| *node == root)?;
+    let part = stack.split_off(start);
     part.iter()
         .for_each(|node| is_on_stack[*node as usize] = false);
     (part.len() > 1).then_some(part)

@@ -1,102 +1,104 @@
-//! Regular registers: a read finds a value that was not overwritten before it began.
+//! Checks regularity: a read must not return a value that was overwritten before the read started.
 //!
-//! No order of the writes explains a read of w if it returned before w was invoked, or if another
-//! write comes after w and before the read in real time. Otherwise this order does: everything that
-//! returned before the read, then w, then the read (writes that must come before w have returned by
-//! then or can be put before it).
+//! A read of write w violates regularity if it returned before w was invoked, or if another write
+//! lies between w and the read in real time. Otherwise a valid order exists: the other writes that
+//! returned before the read started, then w, then the read. Any write that must precede w has
+//! either returned by then or can be placed before w.
 //!
-//! Takes `O(n log n)` for n operations.
+//! Takes `O(n log n)` time for n operations.
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
 use super::input::SessionOp;
-use super::witness::{LevelAnomaly, Step, Witness, reads_from, witness};
-use crate::timed::Timed;
+use super::witness::{LevelAnomaly, Step, Witness, build_witness, reads_from_step};
+use crate::timed::TimedOp;
 
-/// The earliest read that violates regularity, as a witness.
-pub(super) fn flaw<V: Copy + Eq>(
+/// Returns a witness for the earliest read that violates regularity, if any.
+pub(super) fn find_violation<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     graph: &DependencyGraph,
 ) -> Option<Witness<V>> {
-    let newest = Newest::new(ops, graph);
+    let completed = CompletedWrites::new(ops, graph);
     let timed = |node: u32| &ops[graph.node(node).op as usize].timed;
-    let mut reads: Vec<u32> = (0..graph.indeterminate_begin() as u32)
-        .filter(|node| graph.node(*node).reads())
+    let mut reads: Vec<u32> = (0..graph.determinate_count() as u32)
+        .filter(|node| graph.node(*node).is_read())
         .collect();
     reads.sort_unstable_by_key(|read| timed(*read).call);
     reads.into_iter().find_map(|read| {
         let node = graph.node(read);
-        let write = (node.from != INITIAL).then_some(node.from);
+        let write = (node.source != INITIAL).then_some(node.source);
         if let Some(write) = write.filter(|write| timed(read).precedes(timed(*write))) {
             let (first, then) = (node.op, graph.node(write).op);
-            let steps = reads_from(graph, read)
+            let steps = reads_from_step(graph, read)
                 .into_iter()
-                .chain([Step::RealTime { first, then }]);
-            return Some(witness(
+                .chain([Step::RealTimeOrder { first, then }]);
+            return Some(build_witness(
                 ops,
                 graph,
                 LevelAnomaly::FutureRead,
                 steps.collect(),
             ));
         }
-        let newer = newest.before(node.key, timed(read).call);
-        let is_over = |newer: u32| write.is_none_or(|write| timed(write).precedes(timed(newer)));
-        (newer != NONE && is_over(newer)).then(|| {
-            witness(
+        let newer = completed.latest_before(node.key, timed(read).call);
+        let is_overwritten_by =
+            |newer: u32| write.is_none_or(|write| timed(write).precedes(timed(newer)));
+        (newer != NONE && is_overwritten_by(newer)).then(|| {
+            build_witness(
                 ops,
                 graph,
                 LevelAnomaly::StaleRead,
-                stale(graph, read, newer),
+                explain_stale_read(graph, read, newer),
             )
         })
     })
 }
 
-fn stale(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<Step> {
+fn explain_stale_read(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<Step> {
     let (from, read_op, newer) = (
-        graph.node(read).from,
+        graph.node(read).source,
         graph.node(read).op,
         graph.node(newer).op,
     );
     let mut steps = Vec::new();
     if from != INITIAL {
-        steps.push(Step::RealTime {
+        steps.push(Step::RealTimeOrder {
             first: graph.node(from).op,
             then: newer,
         });
     }
-    steps.push(Step::RealTime {
+    steps.push(Step::RealTimeOrder {
         first: newer,
         then: read_op,
     });
-    steps.extend(reads_from(graph, read));
-    steps.push(Step::Stale {
+    steps.extend(reads_from_step(graph, read));
+    steps.push(Step::StaleRead {
         read: read_op,
         newer,
     });
     steps
 }
 
-/// The writes of each key, in the order of their returns.
-pub(super) struct Newest {
-    begins: Vec<u32>,
-    /// By write: its return, and the write invoked last among those that returned until then.
+/// The completed writes of each key, sorted by return position.
+pub(super) struct CompletedWrites {
+    key_starts: Vec<u32>,
+    /// For each write, its return position and the last-invoked write among those that had returned
+    /// by then.
     writes: Vec<(u32, u32)>,
 }
 
-impl Newest {
+impl CompletedWrites {
     pub(super) fn new<V>(ops: &[SessionOp<V>], graph: &DependencyGraph) -> Self {
-        let timed = |node: u32| -> &Timed<_> { &ops[graph.node(node).op as usize].timed };
-        let is_write = |node: &u32| graph.node(*node).writes;
-        let mut order: Vec<u32> = (0..graph.indeterminate_begin() as u32)
+        let timed = |node: u32| -> &TimedOp<_> { &ops[graph.node(node).op as usize].timed };
+        let is_write = |node: &u32| graph.node(*node).is_write;
+        let mut order: Vec<u32> = (0..graph.determinate_count() as u32)
             .filter(is_write)
             .collect();
         order.sort_unstable_by_key(|node| (graph.node(*node).key, timed(*node).ret));
-        let mut begins = vec![0u32; graph.keys as usize + 1];
+        let mut key_starts = vec![0u32; graph.key_count as usize + 1];
         order
             .iter()
-            .for_each(|node| begins[graph.node(*node).key as usize + 1] += 1);
-        for at in 1..begins.len() {
-            begins[at] += begins[at - 1];
+            .for_each(|node| key_starts[graph.node(*node).key as usize + 1] += 1);
+        for at in 1..key_starts.len() {
+            key_starts[at] += key_starts[at - 1];
         }
         let mut writes: Vec<(u32, u32)> = Vec::with_capacity(order.len());
         let mut last = NONE;
@@ -107,14 +109,18 @@ impl Newest {
             }
             writes.push((timed(node).ret, last));
         }
-        Self { begins, writes }
+        Self { key_starts, writes }
     }
 
-    /// The write invoked last among those that returned before a moment.
-    pub(super) fn before(&self, key: u32, moment: u32) -> u32 {
-        let (begin, end) = (self.begins[key as usize], self.begins[key as usize + 1]);
-        let writes = &self.writes[begin as usize..end as usize];
-        let over = writes.partition_point(|(ret, _)| *ret < moment);
-        over.checked_sub(1).map_or(NONE, |at| writes[at].1)
+    /// Returns the last-invoked write to `key` among those that returned before `position`, or
+    /// `NONE`.
+    pub(super) fn latest_before(&self, key: u32, position: u32) -> u32 {
+        let (start, end) = (
+            self.key_starts[key as usize],
+            self.key_starts[key as usize + 1],
+        );
+        let writes = &self.writes[start as usize..end as usize];
+        let completed = writes.partition_point(|(ret, _)| *ret < position);
+        completed.checked_sub(1).map_or(NONE, |at| writes[at].1)
     }
 }

@@ -1,75 +1,74 @@
-//! Checks a history against all levels.
+//! Checks a history against all consistency levels and collects the results.
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
 
-use super::causal::{self, Causes};
+use super::causal::{self, CausalAnalysis};
 use super::dependency_graph::DependencyGraph;
-use super::eventual::{self, Agreement};
-use super::input::{NotUnique, SessionOp};
+use super::eventual::{self, Convergence};
+use super::input::{DuplicateWriteError, SessionOp};
 use super::level::Level;
-use super::order::Forced;
-use super::witness::{Flawed, Witness, unwritten_read, witness};
+use super::order::DerivedEdge;
+use super::witness::{LevelCheckResult, Witness, build_witness, unwritten_read_witness};
 use super::{linearizable, minimize, regular, sequential, sessions, views};
 use crate::budget::{Budget, Exhausted};
 
-/// Result for a level.
+/// The result of checking one consistency level.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Standing<V> {
-    /// The history is of this level.
+pub enum LevelStatus<V> {
+    /// The history satisfies the level.
     Holds,
-    /// The history violates this level, as the witness shows.
-    Broken(Box<Witness<V>>),
-    /// Undecided.
-    Unknown(Why),
+    /// The history violates the level, as the witness shows.
+    Violated(Box<Witness<V>>),
+    /// The check was inconclusive.
+    Unknown(UnknownReason),
 }
 
-/// Why a level is undecided.
+/// The reason that a level could not be decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Why {
-    /// The budget was used up.
+pub enum UnknownReason {
+    /// The budget ran out.
     Exhausted(Exhausted),
-    /// The history has no operations that would show it.
-    NotShown,
-    /// The rule for this level does not apply.
-    NoRule,
+    /// The history has too few reads after the last writes to test convergence.
+    InsufficientReads,
+    /// The level was not checked, or its decision procedure does not apply to this history.
+    NotChecked,
 }
 
-/// Results for all levels.
+/// The status of each consistency level for one history.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Report<V> {
-    standings: BTreeMap<Level, Standing<V>>,
+pub struct ConsistencyReport<V> {
+    statuses: BTreeMap<Level, LevelStatus<V>>,
 }
 
-impl<V> Report<V> {
-    /// Result for a level.
+impl<V> ConsistencyReport<V> {
+    /// Returns the status of `level`, which is unknown if the level was not checked.
     #[must_use]
-    pub fn standing(&self, level: Level) -> &Standing<V> {
-        self.standings
+    pub fn status(&self, level: Level) -> &LevelStatus<V> {
+        self.statuses
             .get(&level)
-            .unwrap_or(&Standing::Unknown(Why::NoRule))
+            .unwrap_or(&LevelStatus::Unknown(UnknownReason::NotChecked))
     }
 
-    /// Takes over results that are unknown here.
-    pub(crate) fn learn(&mut self, more: Self) {
-        for (level, standing) in more.standings {
-            if let Standing::Unknown(_) = self.standing(level) {
-                self.standings.insert(level, standing);
+    /// Replaces each unknown status with the corresponding status from `other`.
+    pub(crate) fn merge(&mut self, other: Self) {
+        for (level, status) in other.statuses {
+            if let LevelStatus::Unknown(_) = self.status(level) {
+                self.statuses.insert(level, status);
             }
         }
     }
 
-    /// Results of all levels, stronger ones before those that they imply.
-    pub fn standings(&self) -> impl Iterator<Item = (Level, &Standing<V>)> {
-        self.standings
-            .iter()
-            .map(|(level, standing)| (*level, standing))
+    /// Iterates over the checked levels and their statuses. Each level comes before the levels it
+    /// implies.
+    pub fn statuses(&self) -> impl Iterator<Item = (Level, &LevelStatus<V>)> {
+        self.statuses.iter().map(|(level, status)| (*level, status))
     }
 
-    /// The levels that hold and are not implied by others that do.
+    /// Returns the levels that hold and are not implied by another level that holds.
     #[must_use]
     pub fn strongest(&self) -> Vec<Level> {
-        let holds = |level: &Level| matches!(self.standing(*level), Standing::Holds);
+        let holds = |level: &Level| matches!(self.status(*level), LevelStatus::Holds);
         let all = || Level::ALL.into_iter().filter(holds);
         let is_implied =
             |level: &Level| all().any(|other| other != *level && other.implies(*level));
@@ -77,54 +76,59 @@ impl<V> Report<V> {
     }
 }
 
-/// Checks a history against all levels. Registers hold `initial` before anything is written.
+/// Checks a history against all levels. Every register starts with the value `initial`.
 ///
-/// Operations may be given in any order. Positions of invocations and returns have to be distinct,
-/// as [`crate::rank`] makes them. Takes `O(nk log n)` time and `O(n)` memory for n operations of k
-/// concurrent sessions. A history that is causally consistent and not linearizable may take more,
-/// to search for a sequential order and for an order of each session. Levels that exceed the budget
-/// are unknown, unless the results of other levels imply them.
+/// `ops` may be in any order. Invocation and return positions must be distinct, as [`crate::rank`]
+/// ensures. A level that exhausts the budget is unknown, unless its result follows from other
+/// levels.
+///
+/// Takes `O(nk log n)` time and `O(n)` memory for n operations and k concurrent sessions. A history
+/// that is causally consistent but not linearizable may take longer, because it needs a search for
+/// a sequential order and for per-session orders.
 ///
 /// # Errors
-/// When a value was written twice to a key, or the initial value was written.
-pub fn judge<V: Copy + Eq + Hash>(
+///
+/// Fails if a value is written twice to the same key, or if `initial` is written.
+pub fn check_all<V: Copy + Eq + Hash>(
     initial: V,
     ops: &[SessionOp<V>],
     budget: &Budget<'_>,
-) -> Result<Report<V>, NotUnique<V>> {
-    judge_some(initial, ops, &Level::ALL, budget)
+) -> Result<ConsistencyReport<V>, DuplicateWriteError<V>> {
+    check_selected(initial, ops, &Level::ALL, budget)
 }
 
-/// Memory per operation in bytes.
-const BYTES: usize = 150;
+/// Estimated memory use per operation.
+const MEMORY_PER_OP_BYTES: usize = 150;
 
-/// Checks some levels. Of the others, only the expensive ones are left out.
+/// Checks a history against `levels`. The report also includes any other levels that are cheap to
+/// check.
 ///
 /// # Errors
-/// As [`judge`].
-pub(crate) fn judge_some<V: Copy + Eq + Hash>(
+///
+/// Fails if a value is written twice to the same key, or if `initial` is written.
+pub(crate) fn check_selected<V: Copy + Eq + Hash>(
     initial: V,
     ops: &[SessionOp<V>],
     levels: &[Level],
     budget: &Budget<'_>,
-) -> Result<Report<V>, NotUnique<V>> {
-    let mut report = Report {
-        standings: BTreeMap::new(),
+) -> Result<ConsistencyReport<V>, DuplicateWriteError<V>> {
+    let mut report = ConsistencyReport {
+        statuses: BTreeMap::new(),
     };
-    if let Some(lacking) = budget.exhausted(0, ops.len() * BYTES) {
-        let unknown = Standing::Unknown(Why::Exhausted(lacking));
-        report.conclude(Level::ALL, &unknown);
+    if let Some(exhausted) = budget.spend(0, ops.len() * MEMORY_PER_OP_BYTES) {
+        let unknown = LevelStatus::Unknown(UnknownReason::Exhausted(exhausted));
+        report.set_all(Level::ALL, &unknown);
         return Ok(report);
     }
     let graph = match DependencyGraph::new(initial, ops)? {
         Ok(graph) => graph,
-        Err(found) => {
-            let witness = unwritten_read(ops, &found);
-            report.conclude(Level::ALL, &Standing::Broken(Box::new(witness)));
+        Err(unwritten) => {
+            let witness = unwritten_read_witness(ops, &unwritten);
+            report.set_all(Level::ALL, &LevelStatus::Violated(Box::new(witness)));
             return Ok(report);
         }
     };
-    let mut judging = Judging {
+    let mut checker = LevelChecker {
         initial,
         ops,
         graph: &graph,
@@ -132,154 +136,177 @@ pub(crate) fn judge_some<V: Copy + Eq + Hash>(
         budget,
         report,
     };
-    judging.real_time();
+    checker.check_real_time_levels();
     if !matches!(
-        judging.report.standing(Level::Linearizable),
-        Standing::Holds
+        checker.report.status(Level::Linearizable),
+        LevelStatus::Holds
     ) {
-        judging.orders();
+        checker.check_session_order_levels();
     }
-    Ok(judging.report)
+    Ok(checker.report)
 }
 
-impl<V: Clone> Report<V> {
-    fn conclude(&mut self, levels: impl IntoIterator<Item = Level>, standing: &Standing<V>) {
+impl<V: Clone> ConsistencyReport<V> {
+    fn set_all(&mut self, levels: impl IntoIterator<Item = Level>, status: &LevelStatus<V>) {
         for level in levels {
-            self.standings.insert(level, standing.clone());
+            self.statuses.insert(level, status.clone());
         }
     }
 }
 
-struct Judging<'a, V> {
+struct LevelChecker<'a, V> {
     initial: V,
     ops: &'a [SessionOp<V>],
     graph: &'a DependencyGraph,
     levels: &'a [Level],
     budget: &'a Budget<'a>,
-    report: Report<V>,
+    report: ConsistencyReport<V>,
 }
 
-impl<V: Copy + Eq + Hash> Judging<'_, V> {
-    fn set(&mut self, level: Level, standing: Standing<V>) {
-        self.report.standings.insert(level, standing);
+impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
+    fn set(&mut self, level: Level, status: LevelStatus<V>) {
+        self.report.statuses.insert(level, status);
     }
 
     /// Records the result of a check.
-    fn set_flaw(&mut self, level: Level, flaw: Flawed) {
-        let standing = match flaw {
-            Ok(None) => Standing::Holds,
-            Ok(Some((flaw, steps))) => {
-                Standing::Broken(Box::new(witness(self.ops, self.graph, flaw, steps)))
-            }
-            Err(lacking) => Standing::Unknown(Why::Exhausted(lacking)),
+    fn set_result(&mut self, level: Level, result: LevelCheckResult) {
+        let status = match result {
+            Ok(None) => LevelStatus::Holds,
+            Ok(Some((anomaly, steps))) => LevelStatus::Violated(Box::new(build_witness(
+                self.ops, self.graph, anomaly, steps,
+            ))),
+            Err(exhausted) => LevelStatus::Unknown(UnknownReason::Exhausted(exhausted)),
         };
-        self.set(level, standing);
+        self.set(level, status);
     }
 
-    /// The levels that depend on real time.
-    fn real_time(&mut self) {
-        let standing = match linearizable::judge(self.initial, self.ops) {
-            linearizable::Found::Holds => {
-                self.report.conclude(Level::ALL, &Standing::Holds);
+    /// Checks the levels that depend on real time. If the history is linearizable, all levels hold.
+    fn check_real_time_levels(&mut self) {
+        let status = match linearizable::check(self.initial, self.ops) {
+            linearizable::LinearizabilityResult::Holds => {
+                self.report.set_all(Level::ALL, &LevelStatus::Holds);
                 return;
             }
-            linearizable::Found::Broken(witness) => Standing::Broken(Box::new(witness)),
-            linearizable::Found::Unknown => Standing::Unknown(Why::NoRule),
+            linearizable::LinearizabilityResult::Violated(witness) => {
+                LevelStatus::Violated(Box::new(witness))
+            }
+            linearizable::LinearizabilityResult::Unknown => {
+                LevelStatus::Unknown(UnknownReason::NotChecked)
+            }
         };
-        self.set(Level::Linearizable, standing);
-        let flaw = regular::flaw(self.ops, self.graph);
-        let broken = |witness| Standing::Broken(Box::new(witness));
-        self.set(Level::Regular, flaw.map_or(Standing::Holds, broken));
-        let eventual = match eventual::judge(self.ops, self.graph) {
-            Agreement::Agree => Standing::Holds,
-            Agreement::NotShown => Standing::Unknown(Why::NotShown),
-            Agreement::Differ(witness) => broken(witness),
+        self.set(Level::Linearizable, status);
+        let violation = regular::find_violation(self.ops, self.graph);
+        let violated = |witness| LevelStatus::Violated(Box::new(witness));
+        self.set(
+            Level::Regular,
+            violation.map_or(LevelStatus::Holds, violated),
+        );
+        let eventual = match eventual::check(self.ops, self.graph) {
+            Convergence::Converged => LevelStatus::Holds,
+            Convergence::InsufficientReads => {
+                LevelStatus::Unknown(UnknownReason::InsufficientReads)
+            }
+            Convergence::Diverged(witness) => violated(witness),
         };
         self.set(Level::Eventual, eventual);
     }
 
-    /// The levels that depend on session order only. Those with a quick rule come first, because
-    /// what violates them also violates the stronger ones.
-    fn orders(&mut self) {
-        self.sessions();
-        let causes = causal::judge(self.graph, self.budget);
-        let (causal, convergent) = match &causes {
-            Ok(causes) => (Ok(causes.causal.clone()), Ok(causes.convergent.clone())),
-            Err(lacking) => (Err(*lacking), Err(*lacking)),
+    /// Checks the levels that do not depend on real time. The cheap, weak levels come first,
+    /// because a violation of one also violates every stronger level.
+    fn check_session_order_levels(&mut self) {
+        self.check_session_guarantees();
+        let analysis = causal::check(self.graph, self.budget);
+        let (causal, convergent) = match &analysis {
+            Ok(analysis) => (
+                Ok(analysis.causal_violation.clone()),
+                Ok(analysis.convergence_violation.clone()),
+            ),
+            Err(exhausted) => (Err(*exhausted), Err(*exhausted)),
         };
-        self.set_flaw(Level::Causal, causal);
-        self.set_flaw(Level::CausalConvergence, convergent);
-        let writes_follow_reads = |causes: &Causes| {
-            sessions::judge(self.graph, &causes.suspects, self.budget).writes_follow_reads
+        self.set_result(Level::Causal, causal);
+        self.set_result(Level::CausalConvergence, convergent);
+        let writes_follow_reads = |analysis: &CausalAnalysis| {
+            sessions::check(self.graph, &analysis.suspects, self.budget).writes_follow_reads
         };
-        let flaw = causes.as_ref().map_err(|lacking| *lacking);
-        self.set_flaw(Level::WritesFollowReads, flaw.and_then(writes_follow_reads));
-        if let Some(witness) = self.broken_below(Level::Sequential) {
-            self.set(Level::Sequential, Standing::Broken(witness));
+        let result = analysis.as_ref().map_err(|exhausted| *exhausted);
+        self.set_result(
+            Level::WritesFollowReads,
+            result.and_then(writes_follow_reads),
+        );
+        if let Some(witness) = self.implied_violation(Level::Sequential) {
+            self.set(Level::Sequential, LevelStatus::Violated(witness));
         } else if self.levels.contains(&Level::Sequential) {
-            self.sequential(causes.as_ref().map(|causes| &causes.forced[..]));
+            self.check_sequential(
+                analysis
+                    .as_ref()
+                    .map(|analysis| &analysis.derived_edges[..]),
+            );
         }
-        let is_sequential = matches!(self.report.standing(Level::Sequential), Standing::Holds);
-        let contested = causes.as_ref().map(|causes| &causes.contested[..]);
+        let is_sequential = matches!(self.report.status(Level::Sequential), LevelStatus::Holds);
+        let contested = analysis.as_ref().map(|causes| &causes.contested[..]);
         let levels = [
             (Level::CausalMemory, contested.map(Some)),
             (Level::Pram, Ok(None)),
         ];
         for (level, contested) in levels {
-            let holds = |strong: &Level| matches!(self.report.standing(*strong), Standing::Holds);
+            let holds = |strong: &Level| matches!(self.report.status(*strong), LevelStatus::Holds);
             let mut stronger = Level::ALL.iter().filter(|strong| strong.implies(level));
             if is_sequential || stronger.any(holds) {
-                self.set(level, Standing::Holds);
-            } else if let Some(witness) = self.broken_below(level) {
-                self.set(level, Standing::Broken(witness));
+                self.set(level, LevelStatus::Holds);
+            } else if let Some(witness) = self.implied_violation(level) {
+                self.set(level, LevelStatus::Violated(witness));
             } else if self.levels.contains(&level) {
-                let flaw = contested.map_err(|lacking| *lacking);
-                let flaw = flaw.and_then(|contested| {
-                    self.third(|budget| views::judge(self.graph, contested, budget))
+                let result = contested.map_err(|exhausted| *exhausted);
+                let result = result.and_then(|contested| {
+                    self.with_partial_budget(|budget| views::check(self.graph, contested, budget))
                 });
-                self.set_flaw(level, flaw);
+                self.set_result(level, result);
             }
         }
     }
 
-    /// Runs expensive work with a third of the remaining budget, so that some is left for the rest.
-    fn third<T>(&self, work: impl FnOnce(&Budget<'_>) -> T) -> T {
-        self.budget.share(self.budget.left() / 3, work)
+    /// Runs `work` with at most a third of the remaining budget, to leave some for later checks.
+    fn with_partial_budget<T>(&self, work: impl FnOnce(&Budget<'_>) -> T) -> T {
+        self.budget
+            .with_step_limit(self.budget.remaining_steps() / 3, work)
     }
 
-    /// The shortest witness against a level that this one implies.
-    fn broken_below(&self, level: Level) -> Option<Box<Witness<V>>> {
-        let weaker = self.report.standings();
-        let broken = weaker.filter_map(|(weak, standing)| match standing {
-            Standing::Broken(witness) if level.implies(weak) => Some(witness),
+    /// Returns the shortest witness among the violated levels that `level` implies.
+    fn implied_violation(&self, level: Level) -> Option<Box<Witness<V>>> {
+        let weaker = self.report.statuses();
+        let witnesses = weaker.filter_map(|(weak, status)| match status {
+            LevelStatus::Violated(witness) if level.implies(weak) => Some(witness),
             _ => None,
         });
-        broken.min_by_key(|witness| witness.ops.len()).cloned()
+        witnesses.min_by_key(|witness| witness.ops.len()).cloned()
     }
 
-    /// The session guarantees that need no causes.
-    fn sessions(&mut self) {
-        let broken = sessions::judge(self.graph, &[], self.budget);
-        self.set_flaw(Level::ReadYourWrites, broken.read_your_writes);
-        self.set_flaw(Level::MonotonicReads, broken.monotonic_reads);
-        self.set_flaw(Level::MonotonicWrites, broken.monotonic_writes);
+    /// Checks the three session guarantees that do not need the causal analysis.
+    fn check_session_guarantees(&mut self) {
+        let results = sessions::check(self.graph, &[], self.budget);
+        self.set_result(Level::ReadYourWrites, results.read_your_writes);
+        self.set_result(Level::MonotonicReads, results.monotonic_reads);
+        self.set_result(Level::MonotonicWrites, results.monotonic_writes);
     }
 
-    fn sequential(&mut self, forced: Result<&[Forced], &Exhausted>) {
-        let found = forced.map_err(|lacking| *lacking);
-        let found = found
-            .and_then(|forced| self.third(|budget| sequential::judge(self.graph, forced, budget)));
-        let flaw = match found {
-            Ok(sequential::Found::Order) => Ok(None),
-            Ok(sequential::Found::Contradiction(flaw, steps)) => Ok(Some((flaw, steps))),
-            Ok(sequential::Found::None) => {
+    fn check_sequential(&mut self, edges: Result<&[DerivedEdge], &Exhausted>) {
+        let search = edges.map_err(|exhausted| *exhausted);
+        let search = search.and_then(|edges| {
+            self.with_partial_budget(|budget| sequential::check(self.graph, edges, budget))
+        });
+        let result = match search {
+            Ok(sequential::SequentialResult::Consistent) => Ok(None),
+            Ok(sequential::SequentialResult::Contradiction(anomaly, steps)) => {
+                Ok(Some((anomaly, steps)))
+            }
+            Ok(sequential::SequentialResult::NoOrder) => {
                 let witness =
-                    minimize::without_order(self.initial, self.ops, self.graph, self.budget);
-                self.set(Level::Sequential, Standing::Broken(Box::new(witness)));
+                    minimize::sequential_witness(self.initial, self.ops, self.graph, self.budget);
+                self.set(Level::Sequential, LevelStatus::Violated(Box::new(witness)));
                 return;
             }
-            Err(lacking) => Err(lacking),
+            Err(exhausted) => Err(exhausted),
         };
-        self.set_flaw(Level::Sequential, flaw);
+        self.set_result(Level::Sequential, result);
     }
 }

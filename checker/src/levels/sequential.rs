@@ -1,188 +1,213 @@
-//! Sequential consistency: one total order of all operations that keeps session order.
+//! Checks sequential consistency: all operations must fit one total order that respects session
+//! order.
 //!
-//! To decide it is NP-complete, even if reads identify their writes (Gibbons and Korach, *Testing
-//! shared memories*, 1997); what is hard is the order of writes. So first come the edges that every
-//! order must have: write dependencies and anti-dependencies, until nothing more follows. If these
-//! have a cycle, there is no order (as in Zennou and others, *Gradual consistency checking*, CAV
-//! 2019). If they order all writes of each key, there is one. Otherwise unordered writes are
-//! assumed to be in the order of their invocations, all of them at once. If that has a cycle, half
-//! of them are; and if a single pair has one, it is reversed.
+//! The problem is NP-complete even if each read identifies its write (Gibbons and Korach, *Testing
+//! shared memories*, 1997). The hard part is ordering the writes. The search first derives
+//! write-write dependencies and anti-dependencies until it reaches a fixed point (as in Zennou et
+//! al., *Gradual consistency checking*, CAV 2019). A cycle means that no order exists. If the edges
+//! totally order the writes of each key, an order exists.
 //!
-//! Takes `O(nk)` a few times if the order of invocations is mostly right, and exponential time in
-//! the worst case, which the budget bounds.
+//! Otherwise the search assumes that all unordered pairs of writes took effect in invocation order.
+//! On a cycle, it retries with half of those assumptions. If a single assumption causes a cycle,
+//! the search reverses it.
+//!
+//! Takes a few `O(nk)` passes for n operations and k concurrent sessions if invocation order is
+//! mostly correct. The worst case is exponential and is bounded by the budget.
 
-use super::causal::{Versions, walk};
+use super::causal::{VersionIndex, walk};
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::order::{Forced, Order, Why};
+use super::order::{DerivedEdge, EdgeReason, PartialOrder};
 use super::witness::{LevelAnomaly, Step};
 use crate::budget::{Budget, Exhausted};
 
-/// Result of the search.
+/// The result of the search for a sequential order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Found {
-    /// There is an order.
-    Order,
-    /// There is none, because of this contradiction.
+pub(super) enum SequentialResult {
+    /// A sequential order exists.
+    Consistent,
+    /// No order exists, as these steps show.
     Contradiction(LevelAnomaly, Vec<Step>),
-    /// There is none: all were tried.
-    None,
+    /// An exhaustive search found no order, but there is no short explanation.
+    NoOrder,
 }
 
-/// Budget steps to sort and follow an edge.
-const COST: u64 = 32;
+/// Budget steps charged for sorting and following one edge.
+const EDGE_COST: u64 = 32;
 
-/// Searches for an order. `forced` are the write dependencies that causes imply.
-pub(super) fn judge(
+/// Searches for a sequential order. `causal_edges` are the write-write dependencies from the causal
+/// analysis.
+///
+/// # Errors
+///
+/// Fails if the budget is exhausted.
+pub(super) fn check(
     graph: &DependencyGraph,
-    forced: &[Forced],
+    causal_edges: &[DerivedEdge],
     budget: &Budget<'_>,
-) -> Result<Found, Exhausted> {
+) -> Result<SequentialResult, Exhausted> {
     let readers = Readers::new(graph);
-    let mut edges = forced.to_vec();
-    // Assumed edges, each time with the number of edges before.
-    let mut assumed: Vec<(usize, Vec<Forced>)> = Vec::new();
-    for age in 2.. {
+    let mut edges = causal_edges.to_vec();
+    // The backtracking stack. Each entry holds the previous length of `edges` and a batch of
+    // assumed edges.
+    let mut assumed: Vec<(usize, Vec<DerivedEdge>)> = Vec::new();
+    for round in 2.. {
         let count = edges.len();
-        let lacking = budget.exhausted(COST * count as u64, 4 * count * size_of::<Forced>());
-        if let Some(lacking) = lacking {
-            return Err(lacking);
+        let exhausted = budget.spend(
+            EDGE_COST * count as u64,
+            4 * count * size_of::<DerivedEdge>(),
+        );
+        if let Some(exhausted) = exhausted {
+            return Err(exhausted);
         }
-        let order = Order::new(graph, None, edges.clone(), budget);
-        let Some(mut derived) = derive(graph, &order, &readers, age, budget)? else {
-            let Some((before, mut pairs)) = assumed.pop() else {
-                let is_certain = edges.iter().all(|edge| edge.why != Why::Assumed);
-                let steps = order.cycle().filter(|_| is_certain);
-                let contradiction = |steps| Found::Contradiction(LevelAnomaly::Cycle, steps);
-                return Ok(steps.map_or(Found::None, contradiction));
+        let order = PartialOrder::new(graph, None, edges.clone(), budget);
+        let Some(mut derived) = derive_edges(graph, &order, &readers, round, budget)? else {
+            let Some((previous_len, mut pairs)) = assumed.pop() else {
+                let is_certain = edges.iter().all(|edge| edge.reason != EdgeReason::Assumed);
+                let steps = order.find_cycle().filter(|_| is_certain);
+                let contradiction =
+                    |steps| SequentialResult::Contradiction(LevelAnomaly::Cycle, steps);
+                return Ok(steps.map_or(SequentialResult::NoOrder, contradiction));
             };
-            edges.truncate(before);
+            edges.truncate(previous_len);
             if let [pair] = &pairs[..] {
                 let (from, to) = (pair.to, pair.from);
-                edges.push(Forced { to, from, ..*pair });
+                edges.push(DerivedEdge { to, from, ..*pair });
             } else {
                 pairs.truncate(pairs.len() / 2);
                 edges.extend_from_slice(&pairs);
-                assumed.push((before, pairs));
+                assumed.push((previous_len, pairs));
             }
             continue;
         };
-        if derived.certain.is_empty() {
+        if derived.implied.is_empty() {
             if derived.unordered.is_empty() {
-                return Ok(Found::Order);
+                return Ok(SequentialResult::Consistent);
             }
             assumed.push((edges.len(), derived.unordered.clone()));
             edges.append(&mut derived.unordered);
         }
-        edges.append(&mut derived.certain);
+        edges.append(&mut derived.implied);
     }
-    Ok(Found::None)
+    Ok(SequentialResult::NoOrder)
 }
 
 /// The readers of each value.
 struct Readers {
-    of_write: Vec<Vec<u32>>,
-    /// Of initial values, by key.
-    of_initial: Vec<Vec<u32>>,
+    by_write: Vec<Vec<u32>>,
+    /// The readers of each key's initial value.
+    initial_by_key: Vec<Vec<u32>>,
 }
 
 impl Readers {
     fn new(graph: &DependencyGraph) -> Self {
         let mut readers = Self {
-            of_write: vec![Vec::new(); graph.nodes.len()],
-            of_initial: vec![Vec::new(); graph.keys as usize],
+            by_write: vec![Vec::new(); graph.nodes.len()],
+            initial_by_key: vec![Vec::new(); graph.key_count as usize],
         };
         for (at, node) in (0..).zip(&graph.nodes) {
-            match node.from {
+            match node.source {
                 NONE => {}
-                INITIAL => push_last(graph, &mut readers.of_initial[node.key as usize], at),
-                from => push_last(graph, &mut readers.of_write[from as usize], at),
+                INITIAL => push_reader(graph, &mut readers.initial_by_key[node.key as usize], at),
+                from => push_reader(graph, &mut readers.by_write[from as usize], at),
             }
         }
         readers
     }
 
-    /// The readers of what a write wrote, or of the initial value of a key.
-    fn of(&self, write: u32, key: u32) -> &[u32] {
+    /// Returns the readers of `write`, or of the initial value of `key` if `write` is `INITIAL`.
+    fn get(&self, write: u32, key: u32) -> &[u32] {
         match write {
-            INITIAL => &self.of_initial[key as usize],
-            write => &self.of_write[write as usize],
+            INITIAL => &self.initial_by_key[key as usize],
+            write => &self.by_write[write as usize],
         }
     }
 }
 
-/// Adds a reader. Of the readers in one session the last one is enough.
-fn push_last(graph: &DependencyGraph, readers: &mut Vec<u32>, at: u32) {
-    let is_next = |last: &u32| {
+/// Adds a reader, replacing an earlier reader from the same session. Session order makes the
+/// earlier one redundant.
+fn push_reader(graph: &DependencyGraph, readers: &mut Vec<u32>, at: u32) {
+    let is_same_session = |last: &u32| {
         let (last, node) = (graph.node(*last), graph.node(at));
         last.session == node.session && !last.is_indeterminate && !node.is_indeterminate
     };
-    if readers.last().is_some_and(is_next) {
+    if readers.last().is_some_and(is_same_session) {
         readers.pop();
     }
     readers.push(at);
 }
 
-/// Edges that an order does not have.
+/// Edges from one derivation round that the order does not contain yet.
 #[derive(Default)]
-struct Derived {
-    /// Edges that follow from it. A write that comes before a read of another one comes before that
-    /// (write dependency). A read comes before the write that overwrote what it found
+struct NewEdges {
+    /// Edges that the order implies. A write that precedes a read of another write precedes that
+    /// write too (write-write dependency). A read precedes the write that overwrote its value
     /// (anti-dependency).
-    certain: Vec<Forced>,
-    /// Unordered writes of a key, in the order of their invocations.
-    unordered: Vec<Forced>,
+    implied: Vec<DerivedEdge>,
+    /// Candidate edges between unordered writes to the same key, in invocation order.
+    unordered: Vec<DerivedEdge>,
 }
 
-/// Derives the edges that an order does not have; `None` if it has a cycle.
-fn derive(
+/// Runs one derivation round. Returns `NoOrder` if `order` has a cycle.
+fn derive_edges(
     graph: &DependencyGraph,
-    order: &Order<'_>,
+    order: &PartialOrder<'_>,
     readers: &Readers,
-    age: u32,
+    round: u32,
     budget: &Budget<'_>,
-) -> Result<Option<Derived>, Exhausted> {
-    let mut versions = Versions::new(graph);
-    let (mut derived, mut older) = (Derived::default(), Vec::new());
-    let mut last = vec![NONE; graph.keys as usize];
+) -> Result<Option<NewEdges>, Exhausted> {
+    let mut versions = VersionIndex::new(graph);
+    let (mut derived, mut older) = (NewEdges::default(), Vec::new());
+    let mut last = vec![NONE; graph.key_count as usize];
     let is_complete = walk(graph, order, budget, |visit| {
         let (at, node) = (visit.node, graph.node(visit.node));
-        let knows = |other: u32| {
-            let (chain, position) = graph.place(other);
-            visit.past.of(chain) >= position
+        let is_in_past = |other: u32| {
+            let (chain, position) = graph.chain_position(other);
+            visit.past.get(chain) >= position
         };
         older.clear();
-        versions.newest(graph, visit, &mut older);
-        if node.from < INITIAL {
-            let (to, why) = (node.from, Why::WriteDependency(at));
-            let before = older.drain(..).map(|from| Forced { to, from, age, why });
-            derived.certain.extend(before);
+        versions.collect_newest(graph, visit, &mut older);
+        if node.source < INITIAL {
+            let (to, reason) = (node.source, EdgeReason::WriteDependency(at));
+            let before = older.drain(..).map(|from| DerivedEdge {
+                to,
+                from,
+                round,
+                reason,
+            });
+            derived.implied.extend(before);
             older.push(to);
         }
-        if !node.writes {
+        if !node.is_write {
             return;
         }
-        // Readers of the initial value matter to the first writes only: later ones follow these.
+        // Only the first writes of a key need edges from readers of the initial value. Later writes
+        // follow by transitivity.
         let is_first = older.is_empty();
         older.extend(is_first.then_some(INITIAL));
         for write in &older {
-            let others = readers.of(*write, node.key).iter();
-            let others = others.filter(|reader| **reader != at && !knows(**reader));
-            let why = Why::AntiDependency(*write);
-            let before = others.map(|from| Forced {
+            let others = readers.get(*write, node.key).iter();
+            let others = others.filter(|reader| **reader != at && !is_in_past(**reader));
+            let reason = EdgeReason::AntiDependency(*write);
+            let before = others.map(|from| DerivedEdge {
                 to: at,
                 from: *from,
-                age,
-                why,
+                round,
+                reason,
             });
-            derived.certain.extend(before);
+            derived.implied.extend(before);
         }
         let before = std::mem::replace(&mut last[node.key as usize], at);
-        if before != NONE && !knows(before) {
-            let (to, from, why) = (at, before, Why::Assumed);
-            derived.unordered.push(Forced { to, from, age, why });
+        if before != NONE && !is_in_past(before) {
+            let (to, from, reason) = (at, before, EdgeReason::Assumed);
+            derived.unordered.push(DerivedEdge {
+                to,
+                from,
+                round,
+                reason,
+            });
         }
     })?;
-    derived.certain.sort_unstable();
-    derived.certain.dedup_by_key(|edge| (edge.to, edge.from));
+    derived.implied.sort_unstable();
+    derived.implied.dedup_by_key(|edge| (edge.to, edge.from));
     Ok(is_complete.then_some(derived))
 }

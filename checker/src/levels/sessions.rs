@@ -1,114 +1,121 @@
-//! The four session guarantees, checked by what each session read.
+//! Checks the four session guarantees from the values that each session read.
 //!
-//! Terry and others (*Session guarantees for weakly consistent replicated data*, 1994) define them
-//! by what servers hold, which is not in a history. In terms of a history: let v < w be "v is the
-//! initial value, or one session wrote v and later w", and v ≤ w "v < w, or v is w". A session
-//! violates
+//! Terry et al. (*Session guarantees for weakly consistent replicated data*, 1994) define the
+//! guarantees in terms of server state, which a history does not record. This module uses
+//! observable conditions instead. Let v < w mean that v is the initial value, or that one session
+//! wrote v and later w. Let v ≤ w mean v < w or v = w. A session violates:
 //!
-//! * read your writes if it wrote w, then read v of that key, and v < w; or if it had read a value
-//!   u with v ≤ u before it wrote w (unless v is its own last write);
-//! * monotonic reads if it read w and later v < w; or v, then another, then v again;
-//! * monotonic writes if it read w, of any key, and later v of a key of which the session of w
-//!   wrote u with v < u ≤ w (if v is the initial value, u < w);
-//! * writes follow reads if it read w, of any key, and later v, though the session of w had before
-//!   read u of that key with v < u; or had read u with v ≤ u and then written that key, with w or
-//!   before.
+//! - Read your writes, if it writes w and then reads v from the same key, where v < w. It is also a
+//!   violation if the session read some u with v ≤ u before writing w, unless v is its own last
+//!   write.
+//! - Monotonic reads, if it reads w and later v < w, or if it reads v, another value, and v again.
+//! - Monotonic writes, if it reads w from any key and later reads v, where the writer of w also
+//!   wrote u to the key of v and v < u ≤ w. If v is the initial value, u < w is required.
+//! - Writes follow reads, if it reads w from any key and later reads v, where the writer of w had
+//!   earlier read u from the key of v and v < u. It is also a violation if v ≤ u and the writer
+//!   then wrote that key no later than w.
 //!
-//! PRAM excludes the first three violations, and causal consistency the last one: [`super::causal`]
-//! identifies suspect reads, and only these are checked for it. Takes `O(n)` for n operations, more
-//! for reads of initial values, and the accesses of a key for each suspect.
+//! PRAM implies the first three guarantees. Causal consistency implies the last, so it is checked
+//! only for the reads that [`super::causal`] marks as suspects.
+//!
+//! Takes `O(n)` time for n operations, plus extra work for reads of initial values and a scan of
+//! the key's accesses for each suspect.
 
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::witness::{Flawed, LevelAnomaly, Step, reads_from};
+use super::witness::{LevelAnomaly, LevelCheckResult, Step, reads_from_step};
 use crate::budget::{Budget, Exhausted};
 
-/// The violation of each session guarantee.
+/// The result of checking each session guarantee.
 #[derive(Debug)]
-pub(super) struct Guarantees {
-    pub read_your_writes: Flawed,
-    pub monotonic_reads: Flawed,
-    pub monotonic_writes: Flawed,
-    pub writes_follow_reads: Flawed,
+pub(super) struct SessionResults {
+    pub read_your_writes: LevelCheckResult,
+    pub monotonic_reads: LevelCheckResult,
+    pub monotonic_writes: LevelCheckResult,
+    pub writes_follow_reads: LevelCheckResult,
 }
 
-/// Violations found so far, as steps.
+/// The steps of the first violation found for each guarantee.
 #[derive(Debug, Default)]
-struct Broken {
+struct Violations {
     read_your_writes: Option<Vec<Step>>,
     monotonic_reads: Option<Vec<Step>>,
     monotonic_writes: Option<Vec<Step>>,
     writes_follow_reads: Option<Vec<Step>>,
-    /// Why not all sessions or causes were checked.
-    lacking: Option<Exhausted>,
+    /// The budget limit that stopped the check early, if any.
+    exhausted: Option<Exhausted>,
 }
 
-/// Budget steps per checked operation.
-const COST: u64 = 24;
+/// Budget steps charged per checked operation.
+const OP_COST: u64 = 24;
 
-/// Checks all sessions. `suspects` are the reads that may violate writes follow reads, which is
-/// expensive to check.
-pub(super) fn judge(graph: &DependencyGraph, suspects: &[bool], budget: &Budget<'_>) -> Guarantees {
-    let broken = broken(graph, suspects, budget);
-    let flaw = |steps: Option<Vec<Step>>| match (steps, broken.lacking) {
-        (None, Some(lacking)) => Err(lacking),
+/// Checks the guarantees for all sessions. Writes follow reads is expensive, so it is checked only
+/// for the nodes marked in `suspects`.
+pub(super) fn check(
+    graph: &DependencyGraph,
+    suspects: &[bool],
+    budget: &Budget<'_>,
+) -> SessionResults {
+    let found = find_violations(graph, suspects, budget);
+    let to_result = |steps: Option<Vec<Step>>| match (steps, found.exhausted) {
+        (None, Some(exhausted)) => Err(exhausted),
         (steps, _) => Ok(steps.map(|steps| (LevelAnomaly::StaleRead, steps))),
     };
-    Guarantees {
-        read_your_writes: flaw(broken.read_your_writes),
-        monotonic_reads: flaw(broken.monotonic_reads),
-        monotonic_writes: flaw(broken.monotonic_writes),
-        writes_follow_reads: flaw(broken.writes_follow_reads),
+    SessionResults {
+        read_your_writes: to_result(found.read_your_writes),
+        monotonic_reads: to_result(found.monotonic_reads),
+        monotonic_writes: to_result(found.monotonic_writes),
+        writes_follow_reads: to_result(found.writes_follow_reads),
     }
 }
 
-fn broken(graph: &DependencyGraph, suspects: &[bool], budget: &Budget<'_>) -> Broken {
-    let index = Index::new(graph, suspects.contains(&true));
-    let mut broken = Broken::default();
-    for session in 0..graph.sessions() {
-        let mut view = View::default();
-        let (begin, end) = graph.session(session);
-        let lacking = budget.exhausted(COST * u64::from(end - begin), 0);
-        broken.lacking = broken.lacking.or(lacking);
-        if broken.lacking.is_some() {
+fn find_violations(graph: &DependencyGraph, suspects: &[bool], budget: &Budget<'_>) -> Violations {
+    let index = AccessIndex::new(graph, suspects.contains(&true));
+    let mut violations = Violations::default();
+    for session in 0..graph.session_count() {
+        let mut view = SessionView::default();
+        let (start, end) = graph.session_range(session);
+        let exhausted = budget.spend(OP_COST * u64::from(end - start), 0);
+        violations.exhausted = violations.exhausted.or(exhausted);
+        if violations.exhausted.is_some() {
             break;
         }
-        for at in begin..end {
-            if graph.node(at).reads() {
-                view.judge(graph, &index, at, &mut broken);
+        for at in start..end {
+            if graph.node(at).is_read() {
+                view.check_read(graph, &index, at, &mut violations);
                 if suspects.get(at as usize).copied().unwrap_or(false) {
-                    view.writes_follow_reads(graph, &index, at, &mut broken, budget);
+                    view.check_writes_follow_reads(graph, &index, at, &mut violations, budget);
                 }
-                view.read(graph, at);
+                view.record_read(graph, at);
             }
-            if graph.node(at).writes {
-                view.write(graph, at);
+            if graph.node(at).is_write {
+                view.record_write(graph, at);
             }
         }
     }
-    broken
+    violations
 }
 
 /// Index of accesses by key.
-struct Index {
-    /// The next write of the same key in the same session.
+struct AccessIndex {
+    /// For each write, the next write to the same key in the same session, or `NONE`.
     next_write: Vec<u32>,
-    /// By key: the first write of each session.
+    /// For each key, the first write of each session.
     first_writes: Vec<Vec<u32>>,
-    /// By key and session: its accesses, if they may be needed.
+    /// The accesses for each `(key, session)` pair. Empty unless there are suspect reads.
     accesses: FxHashMap<(u32, u32), Vec<u32>>,
 }
 
-impl Index {
+impl AccessIndex {
     fn new(graph: &DependencyGraph, with_accesses: bool) -> Self {
-        let mut next_write = vec![NONE; graph.indeterminate_begin()];
-        let mut first_writes = vec![Vec::new(); graph.keys as usize];
+        let mut next_write = vec![NONE; graph.determinate_count()];
+        let mut first_writes = vec![Vec::new(); graph.key_count as usize];
         let mut accesses: FxHashMap<(u32, u32), Vec<u32>> = FxHashMap::default();
-        let mut last = vec![NONE; graph.keys as usize];
-        for at in 0..graph.indeterminate_begin() as u32 {
+        let mut last = vec![NONE; graph.key_count as usize];
+        for at in 0..graph.determinate_count() as u32 {
             let node = graph.node(at);
             if with_accesses {
                 accesses
@@ -116,7 +123,7 @@ impl Index {
                     .or_default()
                     .push(at);
             }
-            if node.writes {
+            if node.is_write {
                 let last = std::mem::replace(&mut last[node.key as usize], at);
                 if last != NONE && graph.node(last).session == node.session {
                     next_write[last as usize] = at;
@@ -133,229 +140,242 @@ impl Index {
     }
 }
 
-/// A rank in a session, and the read that showed it.
-type Shown = (u32, u32);
+/// The rank of a write in its session, and the read that observed it.
+type Observation = (u32, u32);
 
-/// What a session has seen so far.
+/// The writes that one session has observed or made so far.
 #[derive(Default)]
-struct View {
-    /// By session: the latest of its writes that was read.
-    seen: BTreeMap<u32, Shown>,
-    /// By key and session: the latest of its writes that was read.
-    versions: FxHashMap<(u32, u32), Shown>,
-    /// By key: the last read.
+struct SessionView {
+    /// For each writer session, the latest observed write to any key.
+    seen: BTreeMap<u32, Observation>,
+    /// For each key and writer session, the latest observed write.
+    versions: FxHashMap<(u32, u32), Observation>,
+    /// The last read of each key.
     last_read: FxHashMap<u32, u32>,
-    /// By value: the last read of it.
+    /// The last read that observed each write.
     reads: FxHashMap<u32, u32>,
-    /// By key: the session's last write.
-    own: FxHashMap<u32, u32>,
-    /// By key: reads since the session's last write.
-    since: FxHashMap<u32, Vec<u32>>,
-    /// By key and session: the latest version that was read before the session's last write.
-    prior: FxHashMap<(u32, u32), Shown>,
-    /// By value: a read before the session's last write of the key.
+    /// This session's last write to each key.
+    last_write: FxHashMap<u32, u32>,
+    /// The reads of each key since this session last wrote it.
+    recent_reads: FxHashMap<u32, Vec<u32>>,
+    /// For each key and writer session, the latest write observed before this session last wrote
+    /// the key.
+    prior: FxHashMap<(u32, u32), Observation>,
+    /// For each write, a read that observed it before this session last wrote the key.
     prior_reads: FxHashMap<u32, u32>,
 }
 
-impl View {
-    fn read(&mut self, graph: &DependencyGraph, at: u32) {
+impl SessionView {
+    fn record_read(&mut self, graph: &DependencyGraph, at: u32) {
         let node = graph.node(at);
         self.last_read.insert(node.key, at);
-        self.since.entry(node.key).or_default().push(at);
-        if node.from == INITIAL {
+        self.recent_reads.entry(node.key).or_default().push(at);
+        if node.source == INITIAL {
             return;
         }
-        self.reads.insert(node.from, at);
-        let (rank, session) = (graph.rank(node.from), graph.node(node.from).session);
-        raise(self.seen.entry(session).or_default(), (rank, at));
+        self.reads.insert(node.source, at);
+        let (rank, session) = (graph.rank(node.source), graph.node(node.source).session);
+        keep_latest(self.seen.entry(session).or_default(), (rank, at));
         let version = self.versions.entry((node.key, session)).or_default();
-        raise(version, (rank, at));
+        keep_latest(version, (rank, at));
     }
 
-    fn write(&mut self, graph: &DependencyGraph, at: u32) {
+    fn record_write(&mut self, graph: &DependencyGraph, at: u32) {
         let key = graph.node(at).key;
-        self.own.insert(key, at);
-        for read in self.since.remove(&key).unwrap_or_default() {
-            let from = graph.node(read).from;
+        self.last_write.insert(key, at);
+        for read in self.recent_reads.remove(&key).unwrap_or_default() {
+            let from = graph.node(read).source;
             if from != INITIAL {
                 let prior = self.prior.entry((key, graph.node(from).session));
-                raise(prior.or_default(), (graph.rank(from), read));
+                keep_latest(prior.or_default(), (graph.rank(from), read));
                 self.prior_reads.insert(from, read);
             }
         }
     }
 
-    fn judge(&self, graph: &DependencyGraph, index: &Index, at: u32, broken: &mut Broken) {
-        let asked = [
-            broken
+    fn check_read(
+        &self,
+        graph: &DependencyGraph,
+        index: &AccessIndex,
+        at: u32,
+        violations: &mut Violations,
+    ) {
+        let results = [
+            violations
                 .read_your_writes
                 .is_none()
-                .then(|| self.read_your_writes(graph, at)),
-            broken
+                .then(|| self.check_read_your_writes(graph, at)),
+            violations
                 .monotonic_reads
                 .is_none()
-                .then(|| self.monotonic_reads(graph, at)),
-            broken
+                .then(|| self.check_monotonic_reads(graph, at)),
+            violations
                 .monotonic_writes
                 .is_none()
-                .then(|| self.monotonic_writes(graph, index, at)),
+                .then(|| self.check_monotonic_writes(graph, index, at)),
         ];
-        let [read_your_writes, monotonic_reads, monotonic_writes] = asked.map(Option::flatten);
-        broken.read_your_writes = broken.read_your_writes.take().or(read_your_writes);
-        broken.monotonic_reads = broken.monotonic_reads.take().or(monotonic_reads);
-        broken.monotonic_writes = broken.monotonic_writes.take().or(monotonic_writes);
+        let [read_your_writes, monotonic_reads, monotonic_writes] = results.map(Option::flatten);
+        violations.read_your_writes = violations.read_your_writes.take().or(read_your_writes);
+        violations.monotonic_reads = violations.monotonic_reads.take().or(monotonic_reads);
+        violations.monotonic_writes = violations.monotonic_writes.take().or(monotonic_writes);
     }
 
-    /// A violation of read your writes: a read found an older version than the last own write.
-    fn read_your_writes(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<Step>> {
-        let found = graph.node(at).from;
-        let own = *self.own.get(&graph.node(at).key)?;
+    /// Returns a violation if the read observed a version older than the session's last write.
+    fn check_read_your_writes(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<Step>> {
+        let source = graph.node(at).source;
+        let own = *self.last_write.get(&graph.node(at).key)?;
         let mut steps = StepBuilder::new(graph);
-        if found == INITIAL {
-            return Some(steps.session(own, at).stale(at, own));
+        if source == INITIAL {
+            return Some(steps.session(own, at).stale_read(at, own));
         }
-        let writer = graph.node(found);
+        let writer = graph.node(source);
         let is_own = writer.session == graph.node(at).session && !writer.is_indeterminate;
-        if is_own && graph.rank(found) < graph.rank(own) {
-            return Some(steps.session(found, own).session(own, at).stale(at, own));
+        if is_own && graph.rank(source) < graph.rank(own) {
+            return Some(
+                steps
+                    .session(source, own)
+                    .session(own, at)
+                    .stale_read(at, own),
+            );
         }
         let prior = match self.prior.get(&(writer.key, writer.session)) {
-            Some((rank, read)) if !writer.is_indeterminate && *rank >= graph.rank(found) => *read,
-            _ => *self.prior_reads.get(&found)?,
+            Some((rank, read)) if !writer.is_indeterminate && *rank >= graph.rank(source) => *read,
+            _ => *self.prior_reads.get(&source)?,
         };
-        if found == own {
+        if source == own {
             return None;
         }
-        let seen = graph.node(prior).from;
+        let seen = graph.node(prior).source;
         Some(
             steps
-                .session(found, seen)
+                .session(source, seen)
                 .read(prior)
                 .session(prior, own)
                 .session(own, at)
-                .stale(at, own),
+                .stale_read(at, own),
         )
     }
 
-    /// A violation of monotonic reads: a read found an older version than an earlier one.
-    fn monotonic_reads(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<Step>> {
+    /// Returns a violation if the read observed an older version than an earlier read did.
+    fn check_monotonic_reads(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<Step>> {
         let node = graph.node(at);
         let last = *self.last_read.get(&node.key)?;
         let mut steps = StepBuilder::new(graph);
-        if node.from == INITIAL {
-            let is_back = graph.node(last).from != INITIAL;
-            return is_back.then(|| {
+        if node.source == INITIAL {
+            let is_regression = graph.node(last).source != INITIAL;
+            return is_regression.then(|| {
                 steps
                     .read(last)
                     .session(last, at)
-                    .stale(at, graph.node(last).from)
+                    .stale_read(at, graph.node(last).source)
             });
         }
-        let writer = graph.node(node.from);
+        let writer = graph.node(node.source);
         if let Some((rank, read)) = self.versions.get(&(node.key, writer.session))
             && !writer.is_indeterminate
-            && *rank > graph.rank(node.from)
+            && *rank > graph.rank(node.source)
         {
-            let seen = graph.node(*read).from;
+            let seen = graph.node(*read).source;
             let steps = steps
-                .session(node.from, seen)
+                .session(node.source, seen)
                 .read(*read)
                 .session(*read, at);
-            return Some(steps.stale(at, seen));
+            return Some(steps.stale_read(at, seen));
         }
-        let first = *self.reads.get(&node.from)?;
-        (graph.node(last).from != node.from).then(|| {
+        let first = *self.reads.get(&node.source)?;
+        (graph.node(last).source != node.source).then(|| {
             let steps = steps
                 .read(first)
                 .session(first, last)
                 .read(last)
                 .session(last, at);
-            steps.stale(at, graph.node(last).from)
+            steps.stale_read(at, graph.node(last).source)
         })
     }
 
-    /// A violation of monotonic writes: a read shows writes of one session out of order.
-    fn monotonic_writes(
+    /// Returns a violation if the read misses a write although a later write by the same session
+    /// was observed.
+    fn check_monotonic_writes(
         &self,
         graph: &DependencyGraph,
-        index: &Index,
+        index: &AccessIndex,
         at: u32,
     ) -> Option<Vec<Step>> {
         let node = graph.node(at);
         let mut steps = StepBuilder::new(graph);
-        if node.from == INITIAL {
+        if node.source == INITIAL {
             // Sorted by session.
             let firsts = &index.first_writes[node.key as usize];
             let session = |write: &u32| graph.node(*write).session;
-            let of = |wanted: &u32| firsts.binary_search_by_key(wanted, session).ok();
-            let mut shown = self.seen.iter().filter_map(|(session, (rank, read))| {
-                let first = firsts[of(session)?];
+            let find_session = |wanted: &u32| firsts.binary_search_by_key(wanted, session).ok();
+            let mut missed = self.seen.iter().filter_map(|(session, (rank, read))| {
+                let first = firsts[find_session(session)?];
                 (graph.rank(first) < *rank).then_some((first, *read))
             });
-            let (first, read) = shown.next()?;
-            let steps = steps.session(first, graph.node(read).from).read(read);
-            return Some(steps.session(read, at).stale(at, first));
+            let (first, read) = missed.next()?;
+            let steps = steps.session(first, graph.node(read).source).read(read);
+            return Some(steps.session(read, at).stale_read(at, first));
         }
-        let writer = graph.node(node.from);
+        let writer = graph.node(node.source);
         if writer.is_indeterminate {
             return None;
         }
-        let next = index.next_write[node.from as usize];
+        let next = index.next_write[node.source as usize];
         let seen = self.seen.get(&writer.session).copied().unwrap_or_default();
         let (newer, read) = if next != NONE && graph.rank(next) <= seen.0 {
             (next, seen.1)
         } else {
             let (rank, read) = *self.versions.get(&(node.key, writer.session))?;
-            if rank <= graph.rank(node.from) {
+            if rank <= graph.rank(node.source) {
                 return None;
             }
-            (graph.node(read).from, read)
+            (graph.node(read).source, read)
         };
         let steps = steps
-            .session(node.from, newer)
-            .session(newer, graph.node(read).from);
-        Some(steps.read(read).session(read, at).stale(at, newer))
+            .session(node.source, newer)
+            .session(newer, graph.node(read).source);
+        Some(steps.read(read).session(read, at).stale_read(at, newer))
     }
 
-    /// Checks writes follow reads: whether a write was seen without a read that its session did
-    /// before.
-    fn writes_follow_reads(
+    /// Records a violation if the session observed a write, but this read misses a version that the
+    /// writer had read before that write.
+    fn check_writes_follow_reads(
         &self,
         graph: &DependencyGraph,
-        index: &Index,
+        index: &AccessIndex,
         at: u32,
-        broken: &mut Broken,
+        violations: &mut Violations,
         budget: &Budget<'_>,
     ) {
-        if broken.writes_follow_reads.is_some() || broken.lacking.is_some() {
+        if violations.writes_follow_reads.is_some() || violations.exhausted.is_some() {
             return;
         }
         let key = graph.node(at).key;
-        for (session, (until, shown)) in &self.seen {
+        for (session, (until, observer)) in &self.seen {
             let Some(accesses) = index.accesses.get(&(key, *session)) else {
                 continue;
             };
             let accesses = accesses.iter().take_while(|a| graph.rank(**a) <= *until);
-            let last_write = accesses.clone().filter(|a| graph.node(**a).writes).last();
+            let last_write = accesses.clone().filter(|a| graph.node(**a).is_write).last();
             let seen = self
                 .versions
                 .get(&(key, *session))
                 .copied()
                 .unwrap_or_default();
-            for cause in accesses.filter(|access| graph.node(**access).reads()) {
-                broken.lacking = budget.exhausted(COST, 0);
-                if broken.lacking.is_some() {
+            for cause in accesses.filter(|access| graph.node(**access).is_read()) {
+                violations.exhausted = budget.spend(OP_COST, 0);
+                if violations.exhausted.is_some() {
                     return;
                 }
                 let write = last_write
                     .filter(|write| *write >= cause)
-                    .map(|w| (*w, *shown));
+                    .map(|w| (*w, *observer));
                 let write = write.or_else(|| {
-                    (seen.0 >= graph.rank(*cause)).then(|| (graph.node(seen.1).from, seen.1))
+                    (seen.0 >= graph.rank(*cause)).then(|| (graph.node(seen.1).source, seen.1))
                 });
-                let steps = without_cause(graph, at, *cause, *shown, write);
+                let steps = explain_missed_cause(graph, at, *cause, *observer, write);
                 if steps.is_some() {
-                    broken.writes_follow_reads = steps;
+                    violations.writes_follow_reads = steps;
                     return;
                 }
             }
@@ -363,39 +383,46 @@ impl View {
     }
 }
 
-/// The steps that show that the read `at` lacks `cause`: a read by the writer of what `shown`
-/// found, before that. `write` is its write of this key since `cause`, and the read that found it.
-fn without_cause(
+/// Returns the steps of a writes-follow-reads violation by the read `at`, if there is one.
+///
+/// `observer` is an earlier read in the same session. It observed a write whose session had first
+/// performed the read `cause`. `write` holds that session's write to this key after `cause`, if
+/// any, and the read that made it visible.
+fn explain_missed_cause(
     graph: &DependencyGraph,
     at: u32,
     cause: u32,
-    shown: u32,
+    observer: u32,
     write: Option<(u32, u32)>,
 ) -> Option<Vec<Step>> {
-    let (found, seen) = (graph.node(at).from, graph.node(cause).from);
-    let is_older = found != seen
+    let (source, seen) = (graph.node(at).source, graph.node(cause).source);
+    let is_older = source != seen
         && seen != INITIAL
-        && (found == INITIAL || {
-            let (old, new) = (graph.node(found), graph.node(seen));
+        && (source == INITIAL || {
+            let (old, new) = (graph.node(source), graph.node(seen));
             !old.is_indeterminate
                 && old.session == new.session
-                && graph.rank(found) < graph.rank(seen)
+                && graph.rank(source) < graph.rank(seen)
         });
     let mut steps = StepBuilder::new(graph);
     if is_older {
-        let steps = steps.session(found, seen).read(cause);
-        let steps = steps.session(cause, graph.node(shown).from).read(shown);
-        return Some(steps.session(shown, at).stale(at, seen));
+        let steps = steps.session(source, seen).read(cause);
+        let steps = steps
+            .session(cause, graph.node(observer).source)
+            .read(observer);
+        return Some(steps.session(observer, at).stale_read(at, seen));
     }
-    let (newer, shown) = write.filter(|_| found == seen || found == INITIAL)?;
+    let (newer, observer) = write.filter(|_| source == seen || source == INITIAL)?;
     let steps = steps.read(cause).session(cause, newer);
-    let steps = steps.session(newer, graph.node(shown).from).read(shown);
-    Some(steps.session(shown, at).stale(at, newer))
+    let steps = steps
+        .session(newer, graph.node(observer).source)
+        .read(observer);
+    Some(steps.session(observer, at).stale_read(at, newer))
 }
 
-fn raise(known: &mut Shown, shown: Shown) {
-    if shown.0 > known.0 {
-        *known = shown;
+fn keep_latest(latest: &mut Observation, candidate: Observation) {
+    if candidate.0 > latest.0 {
+        *latest = candidate;
     }
 }
 
@@ -414,22 +441,22 @@ impl<'a> StepBuilder<'a> {
     fn session(&mut self, first: u32, then: u32) -> &mut Self {
         if first != then && first < INITIAL && then < INITIAL {
             let [first, then] = [first, then].map(|node| self.graph.node(node).op);
-            self.steps.push(Step::Session { first, then });
+            self.steps.push(Step::SessionOrder { first, then });
         }
         self
     }
 
     fn read(&mut self, at: u32) -> &mut Self {
-        self.steps.extend(reads_from(self.graph, at));
+        self.steps.extend(reads_from_step(self.graph, at));
         self
     }
 
-    fn stale(&mut self, at: u32, newer: u32) -> Vec<Step> {
+    fn stale_read(&mut self, at: u32, newer: u32) -> Vec<Step> {
         self.read(at);
         let read = self.graph.node(at).op;
         self.steps.push(match newer {
-            INITIAL => Step::FoundInitial { read },
-            newer => Step::Stale {
+            INITIAL => Step::InitialRead { read },
+            newer => Step::StaleRead {
                 read,
                 newer: self.graph.node(newer).op,
             },

@@ -1,17 +1,21 @@
-//! How stale reads are, in versions and in time.
+//! Measures the staleness of reads, in versions and in time.
 //!
-//! A version is older than another if its write had returned before the other was invoked. A read
-//! is as many versions behind as writes came after the one it found and had returned before it was
-//! invoked, and as long as since the first of these returned (the delta of Golab, Li and Shah,
-//! *Analyzing consistency properties for fun and profit*, PODC 2011, per read and as a lower
-//! bound). Both are 0 if the store is regular, as with overlapping quorums of reads and writes. An
-//! inversion is a read that found an older version than a read that had returned before.
+//! A version is older than another if its write returned before the other write was invoked. A read
+//! misses every newer write that returned before the read was invoked. Its version lag is the
+//! number of missed writes. Its time lag runs from the first return of a missed write to the
+//! invocation of the read. The time lag is a per-read lower bound on the delta of Golab, Li and
+//! Shah (*Analyzing consistency properties for fun and profit*, PODC 2011).
+//!
+//! Both lags are 0 in a regular store, such as one with overlapping read and write quorums.
+//!
+//! An inversion is a read that observes an older version than another read that returned before it
+//! was invoked.
 
 use std::hash::Hash;
 
 use super::dependency_graph::{DependencyGraph, INITIAL};
-use super::input::{NotUnique, SessionOp};
-use crate::timed::Timed;
+use super::input::{DuplicateWriteError, SessionOp};
+use crate::timed::TimedOp;
 
 /// Median, 99th percentile and maximum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -24,33 +28,33 @@ pub struct Quantiles {
     pub max: u64,
 }
 
-/// Staleness of the reads of a history.
+/// Staleness statistics for the reads in a history.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Staleness {
-    /// Number of reads that returned.
+    /// Number of completed reads.
     pub reads: u64,
-    /// Number of reads that found a version that was certainly overwritten.
+    /// Number of reads of a version that was definitely overwritten before the read started.
     pub stale_reads: u64,
-    /// Number of reads that found an older version than an earlier read.
+    /// Number of reads that observed an older version than an earlier read.
     pub inversions: u64,
-    /// Versions behind, over all reads.
-    pub versions: Quantiles,
-    /// Nanoseconds behind, over all reads.
-    pub behind_ns: Quantiles,
+    /// The number of newer versions that a read missed, over all reads.
+    pub version_lag: Quantiles,
+    /// The time for which a read's version had been outdated, in nanoseconds, over all reads.
+    pub time_lag_ns: Quantiles,
 }
 
 impl Staleness {
-    /// Number of reads that found the newest write that had returned, or a concurrent one: what
-    /// overlapping quorums of reads and writes guarantee (Gifford, *Weighted voting for replicated
-    /// data*, SOSP 1979).
+    /// Returns the number of reads that observed the latest completed write or a concurrent one.
+    /// Overlapping read and write quorums guarantee this for every read (Gifford, *Weighted voting
+    /// for replicated data*, SOSP 1979).
     #[must_use]
     pub fn quorum_visible_reads(&self) -> u64 {
         self.reads - self.stale_reads
     }
 
-    /// Share of stale reads, from 0 to 1.
+    /// Returns the fraction of reads that were stale, from 0 to 1. Returns 0 if there are no reads.
     #[must_use]
-    pub fn stale_share(&self) -> f64 {
+    pub fn stale_fraction(&self) -> f64 {
         match self.reads {
             0 => 0.0,
             reads => self.stale_reads as f64 / reads as f64,
@@ -58,19 +62,22 @@ impl Staleness {
     }
 }
 
-/// Measures the staleness of all reads that returned. `times_ns` are the invocations and returns of
-/// the operations; the return of an indeterminate one is ignored. `None` if a value was read that
+/// Measures the staleness of all completed reads. Returns `None` if a read observed a value that
 /// was never written.
+///
+/// `times_ns` holds the invocation and return time of each operation in `ops`. The return time of
+/// an indeterminate operation is ignored.
 ///
 /// Takes `O(n log n)` time and `O(n)` memory for n operations.
 ///
 /// # Errors
-/// When a value was written twice to a key, or the initial value was written.
-pub fn staleness<V: Copy + Eq + Hash>(
+///
+/// Fails if a value is written twice to the same key, or if `initial` is written.
+pub fn measure_staleness<V: Copy + Eq + Hash>(
     initial: V,
     ops: &[SessionOp<V>],
     times_ns: &[(u64, u64)],
-) -> Result<Option<Staleness>, NotUnique<V>> {
+) -> Result<Option<Staleness>, DuplicateWriteError<V>> {
     let Ok(graph) = DependencyGraph::new(initial, ops)? else {
         return Ok(None);
     };
@@ -79,102 +86,103 @@ pub fn staleness<V: Copy + Eq + Hash>(
         let node = graph.node(*at);
         (node.key, ops[node.op as usize].timed.call)
     });
-    let mut measured = Measured::default();
+    let mut samples = LagSamples::default();
     for nodes in order.chunk_by(|a, b| graph.node(*a).key == graph.node(*b).key) {
-        Key::new(ops, &graph, times_ns, nodes).measure(&mut measured);
+        KeyOps::new(ops, &graph, times_ns, nodes).measure(&mut samples);
     }
     let mut staleness = Staleness {
-        reads: measured.versions.len() as u64,
-        stale_reads: measured.versions.iter().filter(|n| **n > 0).count() as u64,
-        inversions: inversions(ops, &graph),
+        reads: samples.versions.len() as u64,
+        stale_reads: samples.versions.iter().filter(|n| **n > 0).count() as u64,
+        inversions: count_inversions(ops, &graph),
         ..Staleness::default()
     };
-    staleness.versions = quantiles(measured.versions);
-    staleness.behind_ns = quantiles(measured.behind_ns);
+    staleness.version_lag = quantiles(samples.versions);
+    staleness.time_lag_ns = quantiles(samples.lag_ns);
     Ok(Some(staleness))
 }
 
 #[derive(Default)]
-struct Measured {
+struct LagSamples {
     versions: Vec<u64>,
-    behind_ns: Vec<u64>,
+    lag_ns: Vec<u64>,
 }
 
-/// The operations of a key.
-struct Key<'a, V> {
+/// The operations on one key.
+struct KeyOps<'a, V> {
     ops: &'a [SessionOp<V>],
     graph: &'a DependencyGraph,
     times_ns: &'a [(u64, u64)],
-    /// In the order of their invocations.
+    /// The write nodes, in invocation order.
     writes: Vec<u32>,
     reads: Vec<u32>,
 }
 
-impl<'a, V> Key<'a, V> {
+impl<'a, V> KeyOps<'a, V> {
     fn new(
         ops: &'a [SessionOp<V>],
         graph: &'a DependencyGraph,
         times_ns: &'a [(u64, u64)],
         nodes: &[u32],
     ) -> Self {
-        let of = |is_it: fn(&DependencyGraph, u32) -> bool| {
+        let select = |predicate: fn(&DependencyGraph, u32) -> bool| {
             nodes
                 .iter()
                 .copied()
-                .filter(|at| is_it(graph, *at))
+                .filter(|at| predicate(graph, *at))
                 .collect()
         };
         Self {
             ops,
             graph,
             times_ns,
-            writes: of(|graph, at| graph.node(at).writes),
-            reads: of(|graph, at| graph.node(at).reads()),
+            writes: select(|graph, at| graph.node(at).is_write),
+            reads: select(|graph, at| graph.node(at).is_read()),
         }
     }
 
-    fn timed(&self, at: u32) -> &'a Timed<super::Access<V>> {
+    fn timed(&self, at: u32) -> &'a TimedOp<super::Access<V>> {
         &self.ops[self.graph.node(at).op as usize].timed
     }
 
-    /// Sweeps through the invocations of reads with the writes that have returned.
-    fn measure(&self, measured: &mut Measured) {
+    /// Records the lag of each read. Sweeps over the reads in invocation order while tracking which
+    /// writes have returned.
+    fn measure(&self, samples: &mut LagSamples) {
         let calls: Vec<u32> = self.writes.iter().map(|at| self.timed(*at).call).collect();
         let mut returned: Vec<u32> = (0..self.writes.len() as u32).collect();
-        returned.sort_unstable_by_key(|place| self.timed(self.writes[*place as usize]).ret);
+        returned.sort_unstable_by_key(|index| self.timed(self.writes[*index as usize]).ret);
         let first_returns = self.first_returns();
         let mut tree = FenwickTree::new(self.writes.len());
-        let mut over = 0;
+        let mut completed = 0;
         for read in &self.reads {
             let call = self.timed(*read).call;
-            while over < returned.len() {
-                let place = returned[over] as usize;
-                if self.timed(self.writes[place]).ret >= call {
+            while completed < returned.len() {
+                let index = returned[completed] as usize;
+                if self.timed(self.writes[index]).ret >= call {
                     break;
                 }
-                tree.add(place);
-                over += 1;
+                tree.increment(index);
+                completed += 1;
             }
-            let after = match self.graph.node(*read).from {
+            let after = match self.graph.node(*read).source {
                 INITIAL => 0,
                 from => {
                     let ret = self.timed(from).ret;
                     calls.partition_point(|call| *call <= ret)
                 }
             };
-            let versions = over as u64 - tree.below(after);
-            let mut behind_ns = 0;
+            let versions = completed as u64 - tree.prefix_sum(after);
+            let mut lag_ns = 0;
             if let Some(write) = first_returns.get(after).filter(|_| versions > 0) {
                 let read_ns = self.times_ns[self.graph.node(*read).op as usize].0;
                 let write_ns = self.times_ns[self.graph.node(*write).op as usize].1;
-                behind_ns = read_ns.saturating_sub(write_ns);
+                lag_ns = read_ns.saturating_sub(write_ns);
             }
-            measured.versions.push(versions);
-            measured.behind_ns.push(behind_ns);
+            samples.versions.push(versions);
+            samples.lag_ns.push(lag_ns);
         }
     }
 
-    /// By place in `writes`: the write that returned first from there on.
+    /// Returns, for each index `i`, the write in `writes[i..]` that returned first.
     fn first_returns(&self) -> Vec<u32> {
         let mut first = self.writes.clone();
         for at in (1..first.len()).rev() {
@@ -186,20 +194,21 @@ impl<'a, V> Key<'a, V> {
     }
 }
 
-/// Number of reads that found a version certainly older than that of an earlier read.
-fn inversions<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph) -> u64 {
+/// Counts the reads that observed a definitely older version than an earlier read.
+fn count_inversions<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph) -> u64 {
     let timed = |at: u32| &ops[graph.node(at).op as usize].timed;
-    let mut reads: Vec<u32> = (0..graph.indeterminate_begin() as u32)
-        .filter(|at| graph.node(*at).reads() && graph.node(*at).from != INITIAL)
+    let mut reads: Vec<u32> = (0..graph.determinate_count() as u32)
+        .filter(|at| graph.node(*at).is_read() && graph.node(*at).source != INITIAL)
         .collect();
     reads.sort_unstable_by_key(|at| (graph.node(*at).key, timed(*at).ret));
-    // Key, return of a read, and the last invocation of a write that was read until then.
+    // Each entry holds a key, the return position of a read, and the latest invocation among the
+    // writes observed by then.
     let mut best: Vec<(u32, u32, u32)> = Vec::with_capacity(reads.len());
     for at in &reads {
-        let (key, call) = (graph.node(*at).key, timed(graph.node(*at).from).call);
+        let (key, call) = (graph.node(*at).key, timed(graph.node(*at).source).call);
         let known = best.last().filter(|(known, ..)| *known == key);
-        let most = known.map_or(call, |(_, _, known)| call.max(*known));
-        best.push((key, timed(*at).ret, most));
+        let latest = known.map_or(call, |(_, _, known)| call.max(*known));
+        best.push((key, timed(*at).ret, latest));
     }
     let is_inverted = |at: &u32| {
         let node = graph.node(*at);
@@ -207,20 +216,20 @@ fn inversions<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph) -> u6
             best.partition_point(|(key, ret, _)| (*key, *ret) < (node.key, timed(*at).call));
         let last = before.checked_sub(1).map(|last| best[last]);
         let last = last.filter(|(key, ..)| *key == node.key);
-        let found_ret = if node.from == INITIAL {
+        let found_ret = if node.source == INITIAL {
             0
         } else {
-            timed(node.from).ret
+            timed(node.source).ret
         };
-        last.is_some_and(|(_, _, call)| node.from == INITIAL || found_ret < call)
+        last.is_some_and(|(_, _, call)| node.source == INITIAL || found_ret < call)
     };
-    let all = (0..graph.indeterminate_begin() as u32).filter(|at| graph.node(*at).reads());
+    let all = (0..graph.determinate_count() as u32).filter(|at| graph.node(*at).is_read());
     all.filter(is_inverted).count() as u64
 }
 
 fn quantiles(mut values: Vec<u64>) -> Quantiles {
     values.sort_unstable();
-    // The smallest value that this percentage of values does not exceed.
+    // Nearest-rank percentile.
     let at = |percent: usize| {
         let rank = (values.len() * percent).div_ceil(100).max(1);
         values.get(rank - 1).copied().unwrap_or(0)
@@ -232,7 +241,7 @@ fn quantiles(mut values: Vec<u64>) -> Quantiles {
     }
 }
 
-/// A Fenwick tree (Fenwick, 1994): counts places, and sums the counts below a place.
+/// A Fenwick tree of counters (Fenwick, 1994), with `O(log n)` increments and prefix sums.
 struct FenwickTree(Vec<u64>);
 
 impl FenwickTree {
@@ -240,16 +249,16 @@ impl FenwickTree {
         Self(vec![0; count + 1])
     }
 
-    fn add(&mut self, place: usize) {
-        let mut at = place + 1;
+    fn increment(&mut self, index: usize) {
+        let mut at = index + 1;
         while at < self.0.len() {
             self.0[at] += 1;
             at += at & at.wrapping_neg();
         }
     }
 
-    fn below(&self, place: usize) -> u64 {
-        let (mut at, mut sum) = (place, 0);
+    fn prefix_sum(&self, end: usize) -> u64 {
+        let (mut at, mut sum) = (end, 0);
         while at > 0 {
             sum += self.0[at];
             at -= at & at.wrapping_neg();

@@ -1,39 +1,46 @@
-//! PRAM and causal memory: one order explains all reads of a session.
+//! Checks PRAM and causal memory. Each session needs a *view*: one order that explains all its
+//! reads.
 //!
-//! The order holds the session's own operations and, for PRAM, the writes of all others in session
-//! order (Lipton and Sandberg, *PRAM: a scalable shared memory*, 1988); for causal memory all their
-//! causes (Ahamad and others, *Causal memory*, 1995). What an indeterminate update found was never
-//! returned, and is not explained.
+//! For PRAM, a view contains the session's own operations and the writes of all other sessions, in
+//! session order (Lipton and Sandberg, *PRAM: a scalable shared memory*, 1988). For causal memory,
+//! it must respect causal order (Ahamad et al., *Causal memory*, 1995). An indeterminate update
+//! never returned the value that it read, so that value needs no explanation.
 //!
-//! With unique values there is such an order unless what must come before a read has a cycle or
-//! includes a write where the initial value was found. One rule extends what must come before: a
-//! write that comes before a read of another one comes before that (Bouajjani and others, POPL
-//! 2017, section 5.3; the same argument holds for PRAM, as the reads of a session are in one
-//! order). What comes before the i-th operation of the session is known by the first i before which
-//! each write comes, which only gets smaller.
+//! With unique values, a view exists unless the required order has a cycle or puts a write before a
+//! read of the initial value. The required order is saturated with one rule: if write A precedes a
+//! read of write B on the same key, then A precedes B (Bouajjani et al., POPL 2017, section 5.3).
+//! The same argument holds for PRAM, because the reads of a session are totally ordered. For each
+//! node, the check stores the index of the session's first operation that the node must precede.
+//! This index only decreases.
 //!
-//! Takes `O(nk log n)` for n operations of k sessions each time that the rule is applied to all,
-//! which mostly is twice, and never more than n times; `O(n)` memory.
+//! Each pass takes `O(nk log n)` time for n operations in k sessions. There are usually two passes,
+//! and at most n. Uses `O(n)` memory.
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::order::{Forced, Order, Why};
-use super::witness::{LevelAnomaly, Step, reads_from};
+use super::order::{DerivedEdge, EdgeReason, PartialOrder};
+use super::witness::{LevelAnomaly, Step, reads_from_step};
 use crate::budget::{Budget, Exhausted};
 
-/// The first violation in a session. With `contested`, checks causal memory: causes must have no
-/// cycle, and only contested reads can violate it. Without, checks PRAM.
-pub(super) fn judge(
+/// Returns the violation in the first session that has no valid view.
+///
+/// Checks PRAM if `contested` is `None`, and causal memory otherwise. For causal memory, the causal
+/// order must be acyclic, and `contested` marks the only reads that can cause a violation.
+///
+/// # Errors
+///
+/// Fails if the budget is exhausted.
+pub(super) fn check(
     graph: &DependencyGraph,
     contested: Option<&[bool]>,
     budget: &Budget<'_>,
 ) -> Result<Option<(LevelAnomaly, Vec<Step>)>, Exhausted> {
-    let writes = Writes::new(graph);
+    let writes = WriteIndex::new(graph);
     let mut first = vec![NONE; graph.nodes.len()];
-    for session in 0..graph.sessions() {
-        let (begin, end) = graph.session(session);
-        let of_session =
-            |contested: &[bool]| contested[begin as usize..end as usize].contains(&true);
-        if !contested.is_none_or(of_session) {
+    for session in 0..graph.session_count() {
+        let (start, end) = graph.session_range(session);
+        let has_contested_read =
+            |contested: &[bool]| contested[start as usize..end as usize].contains(&true);
+        if !contested.is_none_or(has_contested_read) {
             continue;
         }
         first.fill(NONE);
@@ -42,43 +49,43 @@ pub(super) fn judge(
             writes: &writes,
             session,
             contested,
-            first: &mut first,
+            first_successor: &mut first,
             forced: Vec::new(),
             budget,
         };
-        match view.fill() {
+        match view.build() {
             Ok(()) => {}
-            Err(Failure::Exhausted(lacking)) => return Err(lacking),
+            Err(ViewError::Exhausted(exhausted)) => return Err(exhausted),
             Err(failure) => return Ok(view.explain(failure)),
         }
     }
     Ok(None)
 }
 
-/// Number of operations entered per budget step.
-const ENTERED: usize = 4;
+/// The number of graph nodes that are charged as one budget step.
+const NODES_PER_STEP: usize = 4;
 
-/// The writes of each key, session by session; indeterminate writes are sessions of their own.
-struct Writes {
-    keys: Vec<u32>,
-    groups: Vec<u32>,
+/// The writes, grouped by key and then by session. Each indeterminate write is a group of its own.
+struct WriteIndex {
+    key_starts: Vec<u32>,
+    group_starts: Vec<u32>,
     writes: Vec<u32>,
 }
 
-impl Writes {
+impl WriteIndex {
     fn new(graph: &DependencyGraph) -> Self {
-        let is_write = |at: &u32| graph.node(*at).writes;
+        let is_write = |at: &u32| graph.node(*at).is_write;
         let mut writes: Vec<u32> = (0..graph.nodes.len() as u32).filter(is_write).collect();
         writes.sort_by_key(|at| graph.node(*at).key);
-        let (mut keys, mut groups) = (vec![0; graph.keys as usize + 1], Vec::new());
-        for (place, at) in writes.iter().enumerate() {
+        let (mut keys, mut groups) = (vec![0; graph.key_count as usize + 1], Vec::new());
+        for (index, at) in writes.iter().enumerate() {
             let node = graph.node(*at);
-            let last = place.checked_sub(1).map(|last| graph.node(writes[last]));
+            let last = index.checked_sub(1).map(|last| graph.node(writes[last]));
             let is_same = last.is_some_and(|last| {
                 last.key == node.key && last.session == node.session && !node.is_indeterminate
             });
             if !is_same {
-                groups.push(place as u32);
+                groups.push(index as u32);
                 keys[node.key as usize + 1] += 1;
             }
         }
@@ -87,30 +94,33 @@ impl Writes {
         }
         groups.push(writes.len() as u32);
         Self {
-            keys,
-            groups,
+            key_starts: keys,
+            group_starts: groups,
             writes,
         }
     }
 
-    /// Number of sessions that wrote a key.
-    fn sessions_of(&self, key: u32) -> usize {
-        (self.keys[key as usize + 1] - self.keys[key as usize]) as usize
+    /// Returns the number of write groups for `key`.
+    fn group_count(&self, key: u32) -> usize {
+        (self.key_starts[key as usize + 1] - self.key_starts[key as usize]) as usize
     }
 
-    /// The writes of a key by sessions.
-    fn of(&self, key: u32) -> impl Iterator<Item = &[u32]> {
-        let (begin, end) = (self.keys[key as usize], self.keys[key as usize + 1]);
-        let bounds = &self.groups[begin as usize..=end as usize];
+    /// Returns the writes of `key`, one slice per group.
+    fn groups(&self, key: u32) -> impl Iterator<Item = &[u32]> {
+        let (start, end) = (
+            self.key_starts[key as usize],
+            self.key_starts[key as usize + 1],
+        );
+        let bounds = &self.group_starts[start as usize..=end as usize];
         let part = |pair: &[u32]| pair[0] as usize..pair[1] as usize;
         bounds.windows(2).map(move |pair| &self.writes[part(pair)])
     }
 }
 
-/// Why there is no order.
+/// The reason why a view could not be built.
 #[derive(Clone, Copy)]
-enum Failure {
-    /// A write comes before a read that found the initial value.
+enum ViewError {
+    /// A write precedes a read that returned the initial value.
     StaleInitial { read: u32, write: u32 },
     /// The required order has a cycle.
     Cycle,
@@ -118,164 +128,173 @@ enum Failure {
     Exhausted(Exhausted),
 }
 
-/// The order of a session, under construction.
+/// The view of one session, under construction.
 struct View<'a> {
     graph: &'a DependencyGraph,
-    writes: &'a Writes,
+    writes: &'a WriteIndex,
     session: u32,
     contested: Option<&'a [bool]>,
-    /// By node: the first of the session's operations, from 1, before which it must come.
-    first: &'a mut [u32],
-    forced: Vec<Forced>,
+    /// For each node, the 1-based index of the session's first operation that it must precede, or
+    /// `NONE`.
+    first_successor: &'a mut [u32],
+    forced: Vec<DerivedEdge>,
     budget: &'a Budget<'a>,
 }
 
 impl View<'_> {
-    fn allows(&self, steps: usize) -> Result<(), Failure> {
-        let lacking = self.budget.exhausted(steps as u64, 0);
-        lacking.map_or(Ok(()), |lacking| Err(Failure::Exhausted(lacking)))
+    fn try_spend(&self, steps: usize) -> Result<(), ViewError> {
+        let exhausted = self.budget.spend(steps as u64, 0);
+        exhausted.map_or(Ok(()), |exhausted| Err(ViewError::Exhausted(exhausted)))
     }
 
-    fn fill(&mut self) -> Result<(), Failure> {
-        // Each operation is entered by all sessions that know of it.
-        self.allows(self.first.len() / ENTERED)?;
-        let (begin, end) = self.graph.session(self.session);
-        for at in begin..end {
-            self.first[at as usize] = at - begin + 1;
+    fn build(&mut self) -> Result<(), ViewError> {
+        // Every session may visit the whole graph, so charge for that up front.
+        self.try_spend(self.first_successor.len() / NODES_PER_STEP)?;
+        let (start, end) = self.graph.session_range(self.session);
+        for at in start..end {
+            self.first_successor[at as usize] = at - start + 1;
         }
-        for at in begin..end {
-            let from = self.graph.node(at).from;
+        for at in start..end {
+            let from = self.graph.node(at).source;
             if from < INITIAL {
-                self.enter(from, at - begin + 1)?;
+                self.order_before(from, at - start + 1)?;
             }
         }
-        while self.sweep()? {}
-        self.close()
+        while self.saturate_once()? {}
+        self.check_acyclic()
     }
 
-    /// Puts an operation, and what comes before it, before the session's i-th.
-    fn enter(&mut self, node: u32, i: u32) -> Result<(), Failure> {
-        let mut open = vec![node];
-        while let Some(mut at) = open.pop() {
+    /// Orders `node` and all its predecessors before the session's `i`-th operation.
+    fn order_before(&mut self, node: u32, i: u32) -> Result<(), ViewError> {
+        let mut stack = vec![node];
+        while let Some(mut at) = stack.pop() {
             while at != NONE {
-                let first = &mut self.first[at as usize];
+                let first = &mut self.first_successor[at as usize];
                 let node = self.graph.node(at);
                 if node.session == self.session && !node.is_indeterminate && *first >= i {
-                    return Err(Failure::Cycle);
+                    return Err(ViewError::Cycle);
                 }
                 if *first <= i {
                     break;
                 }
                 *first = i;
-                if self.contested.is_some() && node.from < INITIAL {
-                    open.push(node.from);
+                if self.contested.is_some() && node.source < INITIAL {
+                    stack.push(node.source);
                 }
-                at = node.before;
+                at = node.prev;
             }
         }
         Ok(())
     }
 
-    /// Whether causes alone allow a write between the one that was read and the read.
+    /// Returns whether causal order allows another write between `read` and the write that it
+    /// observed. Always true for PRAM.
     fn is_contested(&self, read: u32) -> bool {
         self.contested
             .is_none_or(|contested| contested[read as usize])
     }
 
-    /// Applies the rule to all reads. Returns whether that changed anything.
-    fn sweep(&mut self) -> Result<bool, Failure> {
-        let (begin, end) = self.graph.session(self.session);
+    /// Applies the saturation rule to every read in the session. Returns whether the order changed.
+    fn saturate_once(&mut self) -> Result<bool, ViewError> {
+        let (start, end) = self.graph.session_range(self.session);
         let mut is_changed = false;
-        for read in begin..end {
+        for read in start..end {
             let node = self.graph.node(read);
-            let is_plain = self.forced.is_empty();
-            if !node.reads() || is_plain && !self.is_contested(read) {
+            let has_no_derived_edges = self.forced.is_empty();
+            if !node.is_read() || has_no_derived_edges && !self.is_contested(read) {
                 continue;
             }
-            self.allows(self.writes.sessions_of(node.key))?;
-            for group in self.writes.of(node.key) {
-                let Some(write) = self.last_before(group, read - begin + 1, read) else {
+            self.try_spend(self.writes.group_count(node.key))?;
+            for group in self.writes.groups(node.key) {
+                let Some(write) = self.last_write_before(group, read - start + 1, read) else {
                     continue;
                 };
-                if node.from == INITIAL {
-                    return Err(Failure::StaleInitial { read, write });
+                if node.source == INITIAL {
+                    return Err(ViewError::StaleInitial { read, write });
                 }
-                let first = self.first[node.from as usize];
-                if self.first[write as usize] > first {
+                let first = self.first_successor[node.source as usize];
+                if self.first_successor[write as usize] > first {
                     is_changed = true;
-                    self.force(write, read);
-                    self.enter(write, first)?;
+                    self.add_write_dependency(write, read);
+                    self.order_before(write, first)?;
                 }
             }
         }
         Ok(is_changed)
     }
 
-    /// The last write of a session that comes before the i-th operation, which is `read`.
-    fn last_before(&self, group: &[u32], i: u32, read: u32) -> Option<u32> {
-        let before =
-            group.partition_point(|write| self.first[*write as usize] <= i && *write != read);
+    /// Returns the last write in `group` that precedes `read`, the session's `i`-th operation.
+    fn last_write_before(&self, group: &[u32], i: u32, read: u32) -> Option<u32> {
+        let before = group
+            .partition_point(|write| self.first_successor[*write as usize] <= i && *write != read);
         before.checked_sub(1).map(|last| group[last])
     }
 
-    fn force(&mut self, write: u32, read: u32) {
-        self.forced.push(Forced {
-            to: self.graph.node(read).from,
+    fn add_write_dependency(&mut self, write: u32, read: u32) {
+        self.forced.push(DerivedEdge {
+            to: self.graph.node(read).source,
             from: write,
-            age: self.forced.len() as u32 + 1,
-            why: Why::WriteDependency(read),
+            round: self.forced.len() as u32 + 1,
+            reason: EdgeReason::WriteDependency(read),
         });
     }
 
-    /// Searches for cycles. All nodes of a cycle have the same `first`.
-    fn close(&mut self) -> Result<(), Failure> {
-        let (begin, end) = self.graph.session(self.session);
-        let is_plain = self.forced.is_empty();
-        let known = self.forced.len();
-        for read in begin..end {
+    /// Checks the saturated order for cycles. All nodes on a cycle have the same `first_successor`.
+    fn check_acyclic(&mut self) -> Result<(), ViewError> {
+        let (start, end) = self.graph.session_range(self.session);
+        let has_no_derived_edges = self.forced.is_empty();
+        let edge_count = self.forced.len();
+        for read in start..end {
             let node = self.graph.node(read);
-            if !node.reads() || node.from == INITIAL || is_plain && !self.is_contested(read) {
+            if !node.is_read()
+                || node.source == INITIAL
+                || has_no_derived_edges && !self.is_contested(read)
+            {
                 continue;
             }
-            let first = self.first[node.from as usize];
-            // Without derived edges, what entered with a write that was read comes before it.
-            let shows = self.graph.node(begin + first - 1);
-            if is_plain && shows.from == node.from && !shows.writes {
+            let first = self.first_successor[node.source as usize];
+            // Without derived edges, every node that entered the view together with this write
+            // already precedes it.
+            let first_observer = self.graph.node(start + first - 1);
+            if has_no_derived_edges
+                && first_observer.source == node.source
+                && !first_observer.is_write
+            {
                 continue;
             }
-            for group in self.writes.of(node.key) {
-                let write = self.last_before(group, read - begin + 1, read);
-                let has_same_first = |write: &u32| self.first[*write as usize] == first;
+            for group in self.writes.groups(node.key) {
+                let write = self.last_write_before(group, read - start + 1, read);
+                let has_same_first = |write: &u32| self.first_successor[*write as usize] == first;
                 if let Some(write) = write
-                    .filter(|write| *write != node.from)
+                    .filter(|write| *write != node.source)
                     .filter(has_same_first)
                 {
-                    self.force(write, read);
+                    self.add_write_dependency(write, read);
                 }
             }
         }
         let reader = self.contested.is_none().then_some(self.session);
-        let has_cycle = self.forced.len() > known
-            && Order::new(self.graph, reader, self.forced.clone(), self.budget)
-                .has_cycle(self.first);
+        let has_cycle = self.forced.len() > edge_count
+            && PartialOrder::new(self.graph, reader, self.forced.clone(), self.budget)
+                .has_cycle(self.first_successor);
         if has_cycle {
-            Err(Failure::Cycle)
+            Err(ViewError::Cycle)
         } else {
             Ok(())
         }
     }
 
-    fn explain(self, failure: Failure) -> Option<(LevelAnomaly, Vec<Step>)> {
+    fn explain(self, failure: ViewError) -> Option<(LevelAnomaly, Vec<Step>)> {
         let reader = self.contested.is_none().then_some(self.session);
-        let order = Order::new(self.graph, reader, self.forced, self.budget);
+        let order = PartialOrder::new(self.graph, reader, self.forced, self.budget);
         match failure {
-            Failure::Exhausted(_) => None,
-            Failure::Cycle => order.cycle().map(|steps| (LevelAnomaly::Cycle, steps)),
-            Failure::StaleInitial { read, write } => {
-                let path = order.path(write, read, NONE).unwrap_or_default();
+            ViewError::Exhausted(_) => None,
+            ViewError::Cycle => order.find_cycle().map(|steps| (LevelAnomaly::Cycle, steps)),
+            ViewError::StaleInitial { read, write } => {
+                let path = order.shortest_path(write, read, NONE).unwrap_or_default();
                 let mut steps = order.explain(&path);
-                steps.extend(reads_from(self.graph, read));
-                steps.push(Step::Stale {
+                steps.extend(reads_from_step(self.graph, read));
+                steps.push(Step::StaleRead {
                     read: self.graph.node(read).op,
                     newer: self.graph.node(write).op,
                 });

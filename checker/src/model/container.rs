@@ -1,39 +1,39 @@
-//! Queues, stacks, priority queues and bags: containers that differ in which value is taken next.
+//! Models of queues, stacks, priority queues and bags, which differ only in their removal order.
 
 use std::hash::Hash;
 use std::marker::PhantomData;
 
 use super::{Model, Role};
 
-/// Which value is taken from a container next.
+/// The order in which a container removes values (its queueing discipline).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Discipline {
-    /// The oldest: a queue (FIFO).
-    First,
-    /// The newest: a stack (LIFO).
-    Last,
-    /// The greatest: a priority queue.
-    Greatest,
-    /// Any: an unordered queue (bag).
-    Any,
+    /// Removes the oldest value, like a queue.
+    Fifo,
+    /// Removes the newest value, like a stack.
+    Lifo,
+    /// Removes the greatest value, like a priority queue.
+    Priority,
+    /// Removes any value, like a bag (an unordered queue).
+    Unordered,
 }
 
-/// A container, initially empty.
+/// The model of a queue, stack, priority queue or bag that is initially empty.
 #[derive(Debug, Clone, Copy)]
 pub struct Container<V> {
-    /// Which value is taken next.
+    /// The order in which values are removed.
     pub discipline: Discipline,
-    /// Type of the values.
-    pub holds: PhantomData<V>,
+    /// Marker for the value type.
+    pub marker: PhantomData<V>,
 }
 
 impl<V> Container<V> {
-    /// An empty container.
+    /// Creates a container model with the given removal order.
     #[must_use]
     pub fn new(discipline: Discipline) -> Self {
         Self {
             discipline,
-            holds: PhantomData,
+            marker: PhantomData,
         }
     }
 }
@@ -41,16 +41,16 @@ impl<V> Container<V> {
 /// An operation on a container of values `V`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ContainerOp<V> {
-    /// Puts a value in.
+    /// Inserts a value.
     Put(V),
-    /// Takes this value out.
+    /// Removes the next value, which must equal the given one.
     Take(V),
-    /// Reads the value that would be taken next.
+    /// Reads the next value without removing it.
     Peek(V),
-    /// Finds the container empty.
-    FindNothing,
-    /// Takes the next value out, if there is one. The value is unknown.
-    TakeUnseen,
+    /// Observes that the container is empty.
+    ObserveEmpty,
+    /// Removes the next value, if there is one. The removed value is unknown.
+    TakeUnknown,
 }
 
 impl<V: Copy + Ord + Hash> Model for Container<V> {
@@ -64,56 +64,69 @@ impl<V: Copy + Ord + Hash> Model for Container<V> {
 
     fn step(&self, values: &Vec<V>, op: &ContainerOp<V>) -> Vec<Vec<V>> {
         match op {
-            ContainerOp::Put(value) => vec![self.with(values, *value)],
+            ContainerOp::Put(value) => vec![self.with_value(values, *value)],
             ContainerOp::Take(value) => {
-                let found = self.next(values).find(|at| values[*at] == *value);
-                found.map(|at| without(values, at)).into_iter().collect()
+                let found = self
+                    .removable_indices(values)
+                    .find(|at| values[*at] == *value);
+                found
+                    .map(|at| without_index(values, at))
+                    .into_iter()
+                    .collect()
             }
             ContainerOp::Peek(value) => {
-                let is_next = self.next(values).any(|at| values[at] == *value);
+                let is_next = self
+                    .removable_indices(values)
+                    .any(|at| values[at] == *value);
                 is_next.then(|| values.clone()).into_iter().collect()
             }
-            ContainerOp::FindNothing => {
+            ContainerOp::ObserveEmpty => {
                 let is_empty = values.is_empty();
                 is_empty.then(Vec::new).into_iter().collect()
             }
-            ContainerOp::TakeUnseen if values.is_empty() => vec![Vec::new()],
-            ContainerOp::TakeUnseen => self.next(values).map(|at| without(values, at)).collect(),
+            ContainerOp::TakeUnknown if values.is_empty() => vec![Vec::new()],
+            ContainerOp::TakeUnknown => self
+                .removable_indices(values)
+                .map(|at| without_index(values, at))
+                .collect(),
         }
     }
 
     fn role(&self, op: &ContainerOp<V>) -> Role {
         match op {
-            ContainerOp::Peek(_) | ContainerOp::FindNothing => Role::Observes,
-            _ => Role::Changes,
+            ContainerOp::Peek(_) | ContainerOp::ObserveEmpty => Role::Observer,
+            _ => Role::Update,
         }
     }
 }
 
 impl<V: Copy + Ord> Container<V> {
-    /// Adds a value. Where the order of insertion does not matter, values are kept sorted, so that
-    /// equal contents are equal states.
-    fn with(&self, values: &[V], value: V) -> Vec<V> {
+    /// Returns a copy of `values` with `value` inserted. If the insertion order is irrelevant,
+    /// values are kept sorted so that equal contents are equal states.
+    fn with_value(&self, values: &[V], value: V) -> Vec<V> {
         let mut values = values.to_vec();
         values.push(value);
-        if matches!(self.discipline, Discipline::Greatest | Discipline::Any) {
+        if matches!(
+            self.discipline,
+            Discipline::Priority | Discipline::Unordered
+        ) {
             values.sort_unstable();
         }
         values
     }
 
-    /// Indices of the values that may be taken next.
-    fn next(&self, values: &[V]) -> std::ops::Range<usize> {
+    /// Returns the indices of the values that may be removed next.
+    fn removable_indices(&self, values: &[V]) -> std::ops::Range<usize> {
         let count = values.len();
         match self.discipline {
-            Discipline::First => 0..count.min(1),
-            Discipline::Last | Discipline::Greatest => count.saturating_sub(1)..count,
-            Discipline::Any => 0..count,
+            Discipline::Fifo => 0..count.min(1),
+            Discipline::Lifo | Discipline::Priority => count.saturating_sub(1)..count,
+            Discipline::Unordered => 0..count,
         }
     }
 }
 
-fn without<V: Copy>(values: &[V], at: usize) -> Vec<V> {
+fn without_index<V: Copy>(values: &[V], at: usize) -> Vec<V> {
     let mut values = values.to_vec();
     values.remove(at);
     values
@@ -125,7 +138,7 @@ mod tests {
 
     use super::*;
 
-    fn taken_after_putting(discipline: Discipline) -> Vec<u8> {
+    fn removable_values(discipline: Discipline) -> Vec<u8> {
         let container = Container::new(discipline);
         let full = [2, 3, 1].iter().fold(container.initial(), |values, value| {
             container.step(&values, &ContainerOp::Put(*value)).remove(0)
@@ -135,20 +148,20 @@ mod tests {
     }
 
     #[test]
-    fn disciplines_differ_in_what_comes_out() {
-        assert_eq!(taken_after_putting(Discipline::First), [2]);
-        assert_eq!(taken_after_putting(Discipline::Last), [1]);
-        assert_eq!(taken_after_putting(Discipline::Greatest), [3]);
-        assert_eq!(taken_after_putting(Discipline::Any), [1, 2, 3]);
+    fn discipline_determines_next_value() {
+        assert_eq!(removable_values(Discipline::Fifo), [2]);
+        assert_eq!(removable_values(Discipline::Lifo), [1]);
+        assert_eq!(removable_values(Discipline::Priority), [3]);
+        assert_eq!(removable_values(Discipline::Unordered), [1, 2, 3]);
     }
 
     #[test]
-    fn peek_returns_the_next_value_and_leaves_it() {
+    fn peek_returns_next_value_without_removing_it() {
         for (discipline, seen) in [
-            (Discipline::First, &[2][..]),
-            (Discipline::Last, &[1]),
-            (Discipline::Greatest, &[3]),
-            (Discipline::Any, &[1, 2, 3]),
+            (Discipline::Fifo, &[2][..]),
+            (Discipline::Lifo, &[1]),
+            (Discipline::Priority, &[3]),
+            (Discipline::Unordered, &[1, 2, 3]),
         ] {
             let container = Container::new(discipline);
             let full = [2, 3, 1].iter().fold(container.initial(), |values, value| {
@@ -156,23 +169,23 @@ mod tests {
             });
             for value in 0..5 {
                 let after = container.step(&full, &ContainerOp::Peek(value));
-                let left: &[_] = if seen.contains(&value) {
+                let expected: &[_] = if seen.contains(&value) {
                     from_ref(&full)
                 } else {
                     &[]
                 };
-                assert_eq!(after, left, "{discipline:?} {value}");
+                assert_eq!(after, expected, "{discipline:?} {value}");
             }
         }
     }
 
     #[test]
-    fn nothing_comes_out_of_an_empty_one() {
-        let queue = Container::<u8>::new(Discipline::First);
+    fn empty_container_yields_no_value() {
+        let queue = Container::<u8>::new(Discipline::Fifo);
         let empty = queue.initial();
         assert!(queue.step(&empty, &ContainerOp::Take(1)).is_empty());
-        assert_eq!(queue.step(&empty, &ContainerOp::TakeUnseen).len(), 1);
-        assert_eq!(queue.step(&empty, &ContainerOp::FindNothing).len(), 1);
-        assert!(queue.step(&vec![1], &ContainerOp::FindNothing).is_empty());
+        assert_eq!(queue.step(&empty, &ContainerOp::TakeUnknown).len(), 1);
+        assert_eq!(queue.step(&empty, &ContainerOp::ObserveEmpty).len(), 1);
+        assert!(queue.step(&vec![1], &ContainerOp::ObserveEmpty).is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! A counter with additions and reads.
+//! The model of a counter with add and read operations.
 
 use super::{Model, Role};
 
@@ -11,13 +11,13 @@ pub struct Counter;
 pub enum CounterOp {
     /// Adds a number, which may be negative.
     Add(i64),
-    /// Reads the sum.
+    /// Reads the counter and observes the given value.
     Read(i64),
 }
 
 impl Model for Counter {
     type Op = CounterOp;
-    // Has room for 2^32 additions of the largest number.
+    // Wide enough that 2^32 additions of any `i64` cannot overflow.
     type State = i128;
     type Next = Option<i128>;
 
@@ -34,8 +34,8 @@ impl Model for Counter {
 
     fn role(&self, op: &CounterOp) -> Role {
         match op {
-            CounterOp::Add(0) | CounterOp::Read(_) => Role::Observes,
-            CounterOp::Add(_) => Role::Changes,
+            CounterOp::Add(0) | CounterOp::Read(_) => Role::Observer,
+            CounterOp::Add(_) => Role::Update,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A grow-only set that is read whole.
+//! The model of a grow-only set (G-Set) whose reads return all elements.
 
 use std::hash::Hash;
 use std::marker::PhantomData;
@@ -7,22 +7,22 @@ use super::{Model, Role};
 
 /// A grow-only set, initially empty.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct GrowingSet<V> {
-    /// Type of the values.
-    pub holds: PhantomData<V>,
+pub struct GrowOnlySet<V> {
+    /// Marker for the value type.
+    pub marker: PhantomData<V>,
 }
 
 /// An operation on a grow-only set of values `V`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum GrowingSetOp<V> {
+pub enum GrowOnlySetOp<V> {
     /// Adds a value.
     Add(V),
-    /// Reads all values: sorted, each once.
+    /// Reads the whole set. The values must be sorted and distinct.
     Read(Box<[V]>),
 }
 
-impl<V: Copy + Ord + Hash> Model for GrowingSet<V> {
-    type Op = GrowingSetOp<V>;
+impl<V: Copy + Ord + Hash> Model for GrowOnlySet<V> {
+    type Op = GrowOnlySetOp<V>;
     type State = Vec<V>;
     type Next = Option<Vec<V>>;
 
@@ -30,23 +30,23 @@ impl<V: Copy + Ord + Hash> Model for GrowingSet<V> {
         Vec::new()
     }
 
-    fn step(&self, values: &Vec<V>, op: &GrowingSetOp<V>) -> Option<Vec<V>> {
+    fn step(&self, values: &Vec<V>, op: &GrowOnlySetOp<V>) -> Option<Vec<V>> {
         match op {
-            GrowingSetOp::Add(value) => {
+            GrowOnlySetOp::Add(value) => {
                 let mut values = values.clone();
                 if let Err(at) = values.binary_search(value) {
                     values.insert(at, *value);
                 }
                 Some(values)
             }
-            GrowingSetOp::Read(found) => (**found == **values).then(|| values.clone()),
+            GrowOnlySetOp::Read(found) => (**found == **values).then(|| values.clone()),
         }
     }
 
-    fn role(&self, op: &GrowingSetOp<V>) -> Role {
+    fn role(&self, op: &GrowOnlySetOp<V>) -> Role {
         match op {
-            GrowingSetOp::Add(_) => Role::Changes,
-            GrowingSetOp::Read(_) => Role::Observes,
+            GrowOnlySetOp::Add(_) => Role::Update,
+            GrowOnlySetOp::Read(_) => Role::Observer,
         }
     }
 }

@@ -1,40 +1,40 @@
-//! Locks that processes hold: mutexes and semaphores.
+//! Models of mutexes and semaphores that track which processes hold them.
 
 use std::hash::Hash;
 use std::marker::PhantomData;
 
 use super::{Model, Role};
 
-/// A lock, initially free.
+/// The model of a mutex or semaphore that is initially free. `P` identifies a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lock<P> {
     /// Number of permits. A process can hold several.
     pub permits: u32,
-    /// Whether a process that holds it can acquire it again. It is free when all of these
-    /// acquisitions are released.
+    /// Whether a holder can acquire the lock again. The lock is free once every acquisition is
+    /// released.
     pub is_reentrant: bool,
-    /// Type of the processes.
-    pub holders: PhantomData<P>,
+    /// Marker for the process type.
+    pub marker: PhantomData<P>,
 }
 
 impl<P> Lock<P> {
-    /// A lock with one permit.
+    /// Creates a non-reentrant lock with one permit.
     #[must_use]
     pub fn mutex() -> Self {
         Self::semaphore(1)
     }
 
-    /// A lock with this number of permits.
+    /// Creates a semaphore with the given number of permits.
     #[must_use]
     pub fn semaphore(permits: u32) -> Self {
         Self {
             permits,
             is_reentrant: false,
-            holders: PhantomData,
+            marker: PhantomData,
         }
     }
 
-    /// A mutex that its holder can acquire again.
+    /// Creates a mutex that its holder can acquire again.
     #[must_use]
     pub fn reentrant() -> Self {
         Self {
@@ -47,69 +47,74 @@ impl<P> Lock<P> {
 /// An operation of a process `P` on a lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum LockOp<P> {
-    /// Takes a permit.
+    /// Acquires a permit.
     Acquire {
-        /// The process that takes it.
-        by: P,
-        /// The fencing token that was returned: greater than all before.
+        /// The acquiring process.
+        process: P,
+        /// The returned fencing token, if any. It must exceed all earlier tokens, except that a
+        /// reentrant acquisition may repeat the latest one.
         token: Option<u64>,
     },
-    /// Gives a permit back. Only a process that holds one can do that.
+    /// Releases a permit. The process must hold one.
     Release {
-        /// The process that gives it back.
-        by: P,
+        /// The releasing process.
+        process: P,
     },
 }
 
 /// The state of a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Held<P> {
-    /// Its holders: sorted, once for every permit.
-    pub by: Vec<P>,
-    /// The last token.
+pub struct LockState<P> {
+    /// The holders in sorted order, with one entry per acquisition.
+    pub holders: Vec<P>,
+    /// The latest fencing token.
     pub token: Option<u64>,
 }
 
 impl<P: Copy + Ord + Hash> Model for Lock<P> {
     type Op = LockOp<P>;
-    type State = Held<P>;
-    type Next = Option<Held<P>>;
+    type State = LockState<P>;
+    type Next = Option<LockState<P>>;
 
-    fn initial(&self) -> Held<P> {
-        Held {
-            by: Vec::new(),
+    fn initial(&self) -> LockState<P> {
+        LockState {
+            holders: Vec::new(),
             token: None,
         }
     }
 
-    fn step(&self, held: &Held<P>, op: &LockOp<P>) -> Option<Held<P>> {
-        let Held { mut by, token } = held.clone();
+    fn step(&self, state: &LockState<P>, op: &LockOp<P>) -> Option<LockState<P>> {
+        let LockState {
+            holders: mut by,
+            token,
+        } = state.clone();
         match *op {
             LockOp::Acquire {
-                by: process,
-                token: new,
+                process,
+                token: new_token,
             } => {
                 let at = by.partition_point(|holder| *holder < process);
-                let is_again = self.is_reentrant && by.get(at) == Some(&process);
-                // The token of a lock that is acquired again is still the last one.
-                let is_possible = new.is_none() || new > token || is_again && new == token;
-                if by.len() >= self.permits as usize && !is_again || !is_possible {
+                let is_reentry = self.is_reentrant && by.get(at) == Some(&process);
+                // A reentrant acquisition may return the current token again.
+                let is_token_valid =
+                    new_token.is_none() || new_token > token || is_reentry && new_token == token;
+                if by.len() >= self.permits as usize && !is_reentry || !is_token_valid {
                     return None;
                 }
                 by.insert(at, process);
-                let token = new.or(token);
-                Some(Held { by, token })
+                let token = new_token.or(token);
+                Some(LockState { holders: by, token })
             }
-            LockOp::Release { by: process } => {
+            LockOp::Release { process } => {
                 let at = by.binary_search(&process).ok()?;
                 by.remove(at);
-                Some(Held { by, token })
+                Some(LockState { holders: by, token })
             }
         }
     }
 
     fn role(&self, _op: &LockOp<P>) -> Role {
-        Role::Changes
+        Role::Update
     }
 }
 
@@ -117,44 +122,47 @@ impl<P: Copy + Ord + Hash> Model for Lock<P> {
 mod tests {
     use super::*;
 
-    fn is_possible(lock: Lock<u8>, ops: &[LockOp<u8>]) -> bool {
-        let held = ops
+    fn is_legal(lock: Lock<u8>, ops: &[LockOp<u8>]) -> bool {
+        let state = ops
             .iter()
             .try_fold(lock.initial(), |held, op| lock.step(&held, op));
-        held.is_some()
+        state.is_some()
     }
 
     #[test]
     fn permits_belong_to_processes() {
-        let acquire = |by| LockOp::Acquire { by, token: None };
-        let release = |by| LockOp::Release { by };
+        let acquire = |by| LockOp::Acquire {
+            process: by,
+            token: None,
+        };
+        let release = |by| LockOp::Release { process: by };
         let mutex = Lock::mutex();
-        assert!(is_possible(mutex, &[acquire(1), release(1), acquire(2)]));
-        assert!(!is_possible(mutex, &[acquire(1), acquire(2)]));
-        assert!(!is_possible(mutex, &[acquire(1), acquire(1)]));
-        assert!(!is_possible(mutex, &[acquire(1), release(2)]));
-        let again = Lock::reentrant();
-        assert!(is_possible(
-            again,
+        assert!(is_legal(mutex, &[acquire(1), release(1), acquire(2)]));
+        assert!(!is_legal(mutex, &[acquire(1), acquire(2)]));
+        assert!(!is_legal(mutex, &[acquire(1), acquire(1)]));
+        assert!(!is_legal(mutex, &[acquire(1), release(2)]));
+        let reentrant = Lock::reentrant();
+        assert!(is_legal(
+            reentrant,
             &[acquire(1), acquire(1), release(1), release(1), acquire(2)]
         ));
-        assert!(!is_possible(
-            again,
+        assert!(!is_legal(
+            reentrant,
             &[acquire(1), acquire(1), release(1), acquire(2)]
         ));
         let two = Lock::semaphore(2);
-        assert!(is_possible(
+        assert!(is_legal(
             two,
             &[acquire(2), acquire(2), release(2), acquire(1)]
         ));
-        assert!(!is_possible(two, &[acquire(2), acquire(1), acquire(2)]));
+        assert!(!is_legal(two, &[acquire(2), acquire(1), acquire(2)]));
     }
 
     #[test]
-    fn tokens_increase() {
-        let acquire = |token| LockOp::Acquire { by: 1, token };
+    fn fencing_tokens_must_increase() {
+        let acquire = |token| LockOp::Acquire { process: 1, token };
         let three = Lock::semaphore(3);
-        let tokens = |tokens: [Option<u64>; 3]| is_possible(three, &tokens.map(acquire));
+        let tokens = |tokens: [Option<u64>; 3]| is_legal(three, &tokens.map(acquire));
         assert!(tokens([Some(1), None, Some(2)]));
         assert!(!tokens([Some(2), None, Some(2)]));
     }

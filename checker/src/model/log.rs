@@ -1,4 +1,4 @@
-//! A log with appends, and with reads of all values or of one at an offset.
+//! The model of an append-only log that can be read in full or at one offset.
 
 use std::hash::Hash;
 use std::marker::PhantomData;
@@ -8,8 +8,8 @@ use super::{Model, Role};
 /// A log, initially empty.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Log<V> {
-    /// Type of the values.
-    pub holds: PhantomData<V>,
+    /// Marker for the value type.
+    pub marker: PhantomData<V>,
 }
 
 /// An operation on a log of values `V`.
@@ -19,17 +19,17 @@ pub enum LogOp<V> {
     Append {
         /// The appended value.
         value: V,
-        /// Number of values before it, if that was returned.
+        /// The zero-based offset of the value, if the response included it.
         offset: Option<u32>,
     },
     /// Reads all values in order.
     Read(Box<[V]>),
-    /// Reads the value at an offset, or finds none there.
+    /// Reads the value at an offset.
     Poll {
-        /// Number of values before it.
+        /// The zero-based offset to read.
         offset: u32,
-        /// The value found there.
-        found: Option<V>,
+        /// The observed value, or `None` if the offset was past the end of the log.
+        value: Option<V>,
     },
 }
 
@@ -49,17 +49,20 @@ impl<V: Copy + Eq + Hash> Model for Log<V> {
                 is_possible.then(|| [&values[..], &[*value]].concat())
             }
             LogOp::Read(found) => (**found == **values).then(|| values.clone()),
-            LogOp::Poll { offset, found } => {
-                let there = values.get(*offset as usize);
-                (there == found.as_ref()).then(|| values.clone())
+            LogOp::Poll {
+                offset,
+                value: found,
+            } => {
+                let actual = values.get(*offset as usize);
+                (actual == found.as_ref()).then(|| values.clone())
             }
         }
     }
 
     fn role(&self, op: &LogOp<V>) -> Role {
         match op {
-            LogOp::Append { .. } => Role::Changes,
-            LogOp::Read(_) | LogOp::Poll { .. } => Role::Observes,
+            LogOp::Append { .. } => Role::Update,
+            LogOp::Read(_) | LogOp::Poll { .. } => Role::Observer,
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Sequential specifications of objects: their states, and the effects of operations.
+//! Models: sequential specifications that define the states of an object and the effects of
+//! operations.
 
 mod container;
 mod counter;
@@ -12,21 +13,20 @@ mod whole_set;
 
 pub use container::{Container, ContainerOp, Discipline};
 pub use counter::{Counter, CounterOp};
-pub use grow_set::{GrowingSet, GrowingSetOp};
-pub use lock::{Held, Lock, LockOp};
+pub use grow_set::{GrowOnlySet, GrowOnlySetOp};
+pub use lock::{Lock, LockOp, LockState};
 pub use log::{Log, LogOp};
 pub use register::{Register, RegisterOp};
 pub use set::{SetElement, SetOp};
-pub use versions::{Clocked, LastWriter, MultiValue, Stamped, VersionedOp};
-pub use whole_set::{WholeSet, WholeSetOp};
+pub use versions::{LwwEntry, LwwModel, MultiValueEntry, MultiValueModel, VersionedOp};
+pub use whole_set::{FullSet, FullSetOp};
 
 use std::hash::Hash;
 
-/// A sequential specification of a kind of object.
+/// The sequential specification of a data type.
 ///
-/// An operation carries its result, so that a step says whether this result is possible. An
-/// indeterminate operation carries no result, and its step allows every effect that it may have
-/// had.
+/// An operation includes its result, so a step also checks whether that result is legal. An
+/// indeterminate operation has no result, and its step allows every effect that it may have had.
 ///
 /// ```
 /// use checker::model::{Model, Role};
@@ -55,33 +55,35 @@ use std::hash::Hash;
 pub trait Model {
     /// An operation with its result.
     type Op: Clone + Eq + Hash;
-    /// A state of the object. States are kept by the thousand: the smaller, the better.
+    /// A state of the object. A search stores thousands of states, so keep this type small.
     type State: Clone + Eq + Hash;
-    /// The states after a step: `Option` for deterministic objects, any collection for others.
+    /// The successor states of a step. Use `Option` for deterministic models and a collection
+    /// otherwise.
     type Next: IntoIterator<Item = Self::State>;
 
-    /// The initial state.
+    /// Returns the initial state.
     fn initial(&self) -> Self::State;
 
-    /// The possible states after this operation; none if this state does not explain its result.
+    /// Returns the possible states after applying `op` to `state`, or none if its result is illegal
+    /// there.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Self::Next;
 
-    /// The role of an operation. `Changes` is right for any operation, the other two make searches
-    /// faster.
+    /// Classifies an operation. The default, `Update`, is always correct. The other roles let the
+    /// search prune more.
     fn role(&self, op: &Self::Op) -> Role {
         let _ = op;
-        Role::Changes
+        Role::Update
     }
 }
 
-/// Effect of an operation, independent of the state.
+/// The kind of effect that an operation has, regardless of the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Role {
-    /// It leaves every state in which it is possible as it is: a read, a failed compare-and-set.
-    Observes,
-    /// It is possible in every state, and the state afterwards does not depend on the one before: a
-    /// write.
-    Overwrites,
-    /// Any effect.
-    Changes,
+    /// An operation that never changes the state, such as a read or a failed compare-and-set.
+    Observer,
+    /// An operation that is legal in every state and whose resulting state does not depend on the
+    /// previous one, such as a write.
+    Overwrite,
+    /// An operation that may both depend on the state and change it.
+    Update,
 }

@@ -1,30 +1,31 @@
-//! A register with reads, writes and compare-and-set.
+//! The model of a register with read, write and compare-and-set operations.
 
 use std::hash::Hash;
 
 use super::{Model, Role};
 
-/// A register: one value, which operations replace.
+/// A register that holds a single value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Register<V> {
     /// The initial value.
     pub initial: V,
 }
 
-/// An operation on a register with values `V`, small ones such as numbers.
+/// An operation on a register. `V` should be a small type, such as an integer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RegisterOp<V> {
-    /// A read and the value it found.
+    /// A read that returned the given value.
     Read(V),
-    /// A write.
+    /// A write of the given value.
     Write(V),
-    /// A compare-and-set. Whether it succeeded is unknown if it is indeterminate.
+    /// A compare-and-set.
     Cas {
         /// The expected value.
         from: V,
         /// The new value.
         to: V,
-        /// Whether the register held the expected value.
+        /// Whether the register held the expected value, or `None` if the operation is
+        /// indeterminate.
         succeeded: Option<bool>,
     },
 }
@@ -59,13 +60,13 @@ impl<V: Copy + Eq + Hash> Model for Register<V> {
             RegisterOp::Cas {
                 succeeded: Some(false),
                 ..
-            } => Role::Observes,
-            RegisterOp::Cas { from, to, .. } if from == to => Role::Observes,
-            RegisterOp::Cas { .. } => Role::Changes,
-            // Distinguished without a branch, which would be unpredictable.
+            } => Role::Observer,
+            RegisterOp::Cas { from, to, .. } if from == to => Role::Observer,
+            RegisterOp::Cas { .. } => Role::Update,
+            // This form compiles without a branch, which the CPU would often mispredict.
             read_or_write => match matches!(read_or_write, RegisterOp::Read(_)) {
-                true => Role::Observes,
-                false => Role::Overwrites,
+                true => Role::Observer,
+                false => Role::Overwrite,
             },
         }
     }

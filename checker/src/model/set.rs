@@ -1,26 +1,26 @@
-//! A set, accessed one element at a time.
+//! The model of a set whose operations each access a single element.
 
 use super::{Model, Role};
 
-/// One element of a set, initially absent. Operations on one element say nothing about the others,
-/// so a set is checked element by element.
+/// The model of one set element, which is initially absent. Operations on different elements are
+/// independent, so each element is checked separately.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SetElement;
 
 /// An operation on one element of a set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum SetOp {
-    /// Adds it.
+    /// Adds the element.
     Add {
-        /// Whether it was not in the set before, if that was returned.
+        /// Whether the element was absent before, if the response included that.
         was_new: Option<bool>,
     },
-    /// Removes it.
+    /// Removes the element.
     Remove {
-        /// Whether it was in the set before, if that was returned.
-        was_there: Option<bool>,
+        /// Whether the element was present before, if the response included that.
+        was_present: Option<bool>,
     },
-    /// Whether it is in the set: a query and its result.
+    /// A membership query with the given result.
     Contains(bool),
 }
 
@@ -33,14 +33,16 @@ impl Model for SetElement {
         false
     }
 
-    fn step(&self, is_there: &bool, op: &SetOp) -> Option<bool> {
-        let (needs, becomes) = match *op {
+    fn step(&self, is_present: &bool, op: &SetOp) -> Option<bool> {
+        let (required, next) = match *op {
             SetOp::Add { was_new } => (was_new.map(|was_new| !was_new), true),
-            SetOp::Remove { was_there } => (was_there, false),
+            SetOp::Remove {
+                was_present: was_there,
+            } => (was_there, false),
             SetOp::Contains(found) => (Some(found), found),
         };
-        let is_possible = needs.is_none_or(|needs| needs == *is_there);
-        is_possible.then_some(becomes)
+        let is_possible = required.is_none_or(|required| required == *is_present);
+        is_possible.then_some(next)
     }
 
     fn role(&self, op: &SetOp) -> Role {
@@ -50,10 +52,10 @@ impl Model for SetElement {
                 was_new: Some(false),
             }
             | SetOp::Remove {
-                was_there: Some(false),
-            } => Role::Observes,
-            SetOp::Add { was_new: None } | SetOp::Remove { was_there: None } => Role::Overwrites,
-            SetOp::Add { .. } | SetOp::Remove { .. } => Role::Changes,
+                was_present: Some(false),
+            } => Role::Observer,
+            SetOp::Add { was_new: None } | SetOp::Remove { was_present: None } => Role::Overwrite,
+            SetOp::Add { .. } | SetOp::Remove { .. } => Role::Update,
         }
     }
 }
@@ -63,24 +65,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_say_what_was_there() {
-        let step = |is_there, op| SetElement.step(&is_there, &op);
-        for (was_new, from_absent, from_there) in [
+    fn results_reflect_prior_membership() {
+        let step = |is_present, op| SetElement.step(&is_present, &op);
+        for (was_new, from_absent, from_present) in [
             (None, Some(true), Some(true)),
             (Some(true), Some(true), None),
             (Some(false), None, Some(true)),
         ] {
             assert_eq!(step(false, SetOp::Add { was_new }), from_absent);
-            assert_eq!(step(true, SetOp::Add { was_new }), from_there);
-            let was_there = was_new;
+            assert_eq!(step(true, SetOp::Add { was_new }), from_present);
+            let was_present = was_new;
             let removed = |before: Option<bool>| before.map(|_| false);
             assert_eq!(
-                step(true, SetOp::Remove { was_there }),
+                step(true, SetOp::Remove { was_present }),
                 removed(from_absent)
             );
             assert_eq!(
-                step(false, SetOp::Remove { was_there }),
-                removed(from_there)
+                step(false, SetOp::Remove { was_present }),
+                removed(from_present)
             );
         }
         assert_eq!(step(true, SetOp::Contains(true)), Some(true));

@@ -1,97 +1,101 @@
-//! Registers whose values carry versions: last-writer-wins by timestamp, and multi-value by vector
-//! clock.
+//! Models of versioned registers: last-writer-wins with timestamps, and multi-value with vector
+//! clocks.
 
 use std::hash::Hash;
 use std::marker::PhantomData;
 
 use super::{Model, Role};
-use crate::run::mv_register::{Clock, admit};
+use crate::run::mv_register::{VectorClock, insert_sibling};
 
-/// A last-writer-wins register: keeps the value with the greatest timestamp.
+/// The model of a last-writer-wins register, which keeps the value with the greatest timestamp.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct LastWriter<V> {
-    /// Type of the values.
-    pub holds: PhantomData<V>,
+pub struct LwwModel<V> {
+    /// Marker for the value type.
+    pub marker: PhantomData<V>,
 }
 
-/// A timestamp and a value. At equal timestamps either may win: stores break ties in ways of their
-/// own.
-pub type Stamped<V> = (i128, V);
+/// A timestamp and a value. Either value may win a timestamp tie, because stores break ties
+/// differently.
+pub type LwwEntry<V> = (i128, V);
 
-/// An operation on a register that keeps versions `V`.
+/// An operation on a versioned register. `V` is the type of a version, and `R` is the result of a
+/// read.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum VersionedOp<V, R> {
     /// Writes a version.
     Write(V),
-    /// Reads the versions that the register keeps.
+    /// Reads the stored versions and observes the given result.
     Read(R),
 }
 
-impl<V: Copy + Eq + Hash> Model for LastWriter<V> {
-    type Op = VersionedOp<Stamped<V>, Option<Stamped<V>>>;
-    type State = Option<Stamped<V>>;
-    type Next = Vec<Option<Stamped<V>>>;
+impl<V: Copy + Eq + Hash> Model for LwwModel<V> {
+    type Op = VersionedOp<LwwEntry<V>, Option<LwwEntry<V>>>;
+    type State = Option<LwwEntry<V>>;
+    type Next = Vec<Option<LwwEntry<V>>>;
 
     fn initial(&self) -> Self::State {
         None
     }
 
-    fn step(&self, held: &Self::State, op: &Self::Op) -> Self::Next {
+    fn step(&self, state: &Self::State, op: &Self::Op) -> Self::Next {
         match *op {
-            VersionedOp::Write(version) => match held {
-                Some((ts, _)) if *ts > version.0 => vec![*held],
-                Some(tied) if tied.0 == version.0 && *tied != version => vec![*held, Some(version)],
+            VersionedOp::Write(version) => match state {
+                Some((ts, _)) if *ts > version.0 => vec![*state],
+                Some(tied) if tied.0 == version.0 && *tied != version => {
+                    vec![*state, Some(version)]
+                }
                 _ => vec![Some(version)],
             },
-            VersionedOp::Read(found) if found == *held => vec![found],
+            VersionedOp::Read(found) if found == *state => vec![found],
             VersionedOp::Read(_) => Vec::new(),
         }
     }
 
     fn role(&self, op: &Self::Op) -> Role {
         match op {
-            VersionedOp::Write(_) => Role::Changes,
-            VersionedOp::Read(_) => Role::Observes,
+            VersionedOp::Write(_) => Role::Update,
+            VersionedOp::Read(_) => Role::Observer,
         }
     }
 }
 
-/// A multi-value register: keeps all values whose vector clocks no other one dominates.
+/// The model of a multi-value register, which keeps every value whose vector clock is not dominated
+/// by another.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct MultiValue<V> {
-    /// Type of the values.
-    pub holds: PhantomData<V>,
+pub struct MultiValueModel<V> {
+    /// Marker for the value type.
+    pub marker: PhantomData<V>,
 }
 
-/// A value and its vector clock.
-pub type Clocked<V> = (Clock, V);
+/// A vector clock and the value written with it.
+pub type MultiValueEntry<V> = (VectorClock, V);
 
-impl<V: Copy + Ord + Hash> Model for MultiValue<V> {
-    type Op = VersionedOp<Clocked<V>, Vec<Clocked<V>>>;
-    /// Sorted.
-    type State = Vec<Clocked<V>>;
-    type Next = Option<Vec<Clocked<V>>>;
+impl<V: Copy + Ord + Hash> Model for MultiValueModel<V> {
+    type Op = VersionedOp<MultiValueEntry<V>, Vec<MultiValueEntry<V>>>;
+    /// The siblings, in sorted order.
+    type State = Vec<MultiValueEntry<V>>;
+    type Next = Option<Vec<MultiValueEntry<V>>>;
 
     fn initial(&self) -> Self::State {
         Vec::new()
     }
 
-    fn step(&self, held: &Self::State, op: &Self::Op) -> Self::Next {
+    fn step(&self, state: &Self::State, op: &Self::Op) -> Self::Next {
         match op {
             VersionedOp::Write(version) => {
-                let mut held = held.clone();
-                admit(&mut held, version.clone(), |(clock, _)| clock);
-                held.sort_unstable();
-                Some(held)
+                let mut siblings = state.clone();
+                insert_sibling(&mut siblings, version.clone(), |(clock, _)| clock);
+                siblings.sort_unstable();
+                Some(siblings)
             }
-            VersionedOp::Read(found) => (found == held).then(|| held.clone()),
+            VersionedOp::Read(found) => (found == state).then(|| state.clone()),
         }
     }
 
     fn role(&self, op: &Self::Op) -> Role {
         match op {
-            VersionedOp::Write(_) => Role::Changes,
-            VersionedOp::Read(_) => Role::Observes,
+            VersionedOp::Write(_) => Role::Update,
+            VersionedOp::Read(_) => Role::Observer,
         }
     }
 }
@@ -101,9 +105,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_greatest_timestamp_wins() {
-        let register = LastWriter::<u8>::default();
-        let write = |held, version| register.step(&held, &VersionedOp::Write(version));
+    fn greatest_timestamp_wins() {
+        let register = LwwModel::<u8>::default();
+        let write = |state, version| register.step(&state, &VersionedOp::Write(version));
         let first = Some((5, 1));
         assert_eq!(write(None, (5, 1)), [first]);
         assert_eq!(write(first, (3, 2)), [first]);
@@ -114,19 +118,21 @@ mod tests {
     }
 
     #[test]
-    fn at_equal_timestamps_either_may_win() {
-        let register = LastWriter::<u8>::default();
+    fn either_value_may_win_timestamp_tie() {
+        let register = LwwModel::<u8>::default();
         let tied = register.step(&Some((5, 1)), &VersionedOp::Write((5, 2)));
         assert_eq!(tied, [Some((5, 1)), Some((5, 2))]);
     }
 
     #[test]
-    fn what_nothing_dominates_is_kept() {
-        let register = MultiValue::<u8>::default();
+    fn keeps_undominated_siblings() {
+        let register = MultiValueModel::<u8>::default();
         let versions = [([1, 0], 1), ([0, 1], 2), ([2, 0], 3)];
         let held = versions.iter().fold(Vec::new(), |held, (clock, value)| {
-            let write = VersionedOp::Write((Clock(clock.to_vec()), *value));
-            register.step(&held, &write).expect("always possible")
+            let write = VersionedOp::Write((VectorClock(clock.to_vec()), *value));
+            register
+                .step(&held, &write)
+                .expect("writes are always legal")
         });
         let values: Vec<u8> = held.iter().map(|(_, value)| *value).collect();
         assert_eq!(values, [2, 3]);

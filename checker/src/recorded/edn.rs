@@ -1,112 +1,119 @@
-//! One event in Jepsen's EDN.
+//! Parses a single event in Jepsen's EDN format.
 
 use clojure_reader::edn::{Edn, read};
 use clojure_reader::error::{Code, Error};
 use serde_json::{Map, Number, Value};
 
-use super::mistake::quoted;
-use super::value::LEVELS;
-use super::{Event, HistoryBuilder, Origin, ReadError, Val, Values};
+use super::mistake::format_excerpt;
+use super::value::MAX_DEPTH;
+use super::{Event, HistoryBuilder, Origin, ReadError, Val, ValueTable};
 use crate::EventKind;
 
-pub(super) const TOO_DEEP: &str = "Lists and maps are nested more than 127 levels deep.";
+/// The error message for a form that exceeds the nesting limit.
+pub(super) const TOO_DEEP_MESSAGE: &str = "Lists and maps are nested more than 127 levels deep.";
 
-/// The text of a form, and its first line.
-struct Place<'a> {
+/// The source text of a form and the line on which it starts.
+struct FormSource<'a> {
     text: &'a str,
     line: u32,
 }
 
-impl Place<'_> {
-    fn error(&self, what: impl Into<String>) -> ReadError {
-        self.error_at(0, None, what.into())
+impl FormSource<'_> {
+    fn error(&self, message: impl Into<String>) -> ReadError {
+        self.error_at(0, None, message.into())
     }
 
-    /// An error `lines_on` lines after the first one.
-    fn error_at(&self, lines_on: usize, column: Option<usize>, what: String) -> ReadError {
-        let line = self.text.lines().nth(lines_on).unwrap_or_default();
+    /// Creates an error located `line_offset` lines after the start of the form.
+    fn error_at(&self, line_offset: usize, column: Option<usize>, message: String) -> ReadError {
+        let line = self.text.lines().nth(line_offset).unwrap_or_default();
         ReadError {
-            line: self.line + lines_on as u32,
+            line: self.line + line_offset as u32,
             column: column.map(|column| column as u32),
-            quote: quoted(line.as_bytes()),
-            what,
+            excerpt: format_excerpt(line.as_bytes()),
+            message,
         }
     }
 }
 
-/// Takes the event that begins in this line. Returns false if the whole form is discarded.
-pub(super) fn take(
+/// Parses `form`, which starts on `line`, and adds its event to `builder`. Returns `false` if the
+/// whole form is discarded with `#_`.
+///
+/// # Errors
+///
+/// Fails if the form is not a valid event or is inconsistent with earlier events.
+pub(super) fn push_form(
     builder: &mut HistoryBuilder,
     line: u32,
     form: &[u8],
 ) -> Result<bool, ReadError> {
-    let (text, is_text) = match std::str::from_utf8(form) {
+    let (text, is_utf8) = match std::str::from_utf8(form) {
         Ok(text) => (text, true),
         Err(error) => {
             let text = form.get(..error.valid_up_to()).unwrap_or_default();
             (std::str::from_utf8(text).unwrap_or_default(), false)
         }
     };
-    let place = Place { text, line };
-    if !is_text {
-        let what = "Invalid UTF-8. A history must be UTF-8 text.";
-        let lines_on = text.lines().count().saturating_sub(1);
-        return Err(place.error_at(lines_on, None, what.to_owned()));
+    let source = FormSource { text, line };
+    if !is_utf8 {
+        let message = "Invalid UTF-8. A history must be UTF-8 text.";
+        let line_offset = text.lines().count().saturating_sub(1);
+        return Err(source.error_at(line_offset, None, message.to_owned()));
     }
     let form = match read(text) {
         Ok((form, _)) => form,
-        // An incomplete form has a place in the error; one that is entirely discarded has none.
+        // The parser reports a location for an incomplete form, but not for a fully discarded one.
         Err(error) if error.line.is_none() => return Ok(false),
-        Err(error) => return Err(malformed(&place, &error)),
+        Err(error) => return Err(syntax_error(&source, &error)),
     };
-    if let Some(what) = unusable(&form, LEVELS + 1) {
-        return Err(place.error(what));
+    if let Some(message) = find_unsupported(&form, MAX_DEPTH + 1) {
+        return Err(source.error(message));
     }
-    take_form(&place, builder, &form)?;
+    push_event(&source, builder, &form)?;
     Ok(true)
 }
 
-fn take_form(
-    place: &Place<'_>,
+fn push_event(
+    source: &FormSource<'_>,
     builder: &mut HistoryBuilder,
     form: &Edn<'_>,
 ) -> Result<(), ReadError> {
-    let Edn::Map(fields) = untagged(form) else {
-        let what =
+    let Edn::Map(fields) = strip_tags(form) else {
+        let message =
             "Expected an event map such as {:process 0, :type :invoke, :f :read, :value nil}.";
-        return Err(place.error(what));
+        return Err(source.error(message));
     };
-    let field = |name: &'static str| fields.get(&Edn::key(name)).map(untagged);
+    let field = |name: &'static str| fields.get(&Edn::key(name)).map(strip_tags);
     let process = match field("process") {
         Some(Edn::Nil) => return Ok(()),
         Some(Edn::Key(name)) if name == "nemesis" => {
             if let Some(Edn::Key(function)) = field("f") {
-                builder.take_nemesis(function);
+                builder.push_nemesis(function);
             }
             return Ok(());
         }
-        Some(process) => to_val(builder.values(), process),
-        None => return Err(place.error("This event has no :process.")),
+        Some(process) => intern_edn(builder.values_mut(), process),
+        None => return Err(source.error("This event has no :process.")),
     };
     let kind = match field("type") {
-        Some(Edn::Key(name)) => kind(name),
+        Some(Edn::Key(name)) => parse_kind(name),
         _ => None,
     };
     let kind = kind.ok_or_else(|| {
-        place.error("The :type of an event must be :invoke, :ok, :fail or :info.")
+        source.error("The :type of an event must be :invoke, :ok, :fail or :info.")
     })?;
     let Some(Edn::Key(function) | Edn::Str(function) | Edn::Symbol(function)) = field("f") else {
-        return Err(place.error("This event has no :f (function name)."));
+        return Err(source.error("This event has no :f (function name)."));
     };
     let time_ns = match field("time") {
         None | Some(Edn::Nil) => None,
         Some(Edn::Int(time_ns @ 0..)) => Some(time_ns.cast_unsigned()),
         Some(_) => {
-            return Err(place.error("The :time must be a non-negative integer (nanoseconds)."));
+            return Err(source.error("The :time must be a non-negative integer (nanoseconds)."));
         }
     };
-    let mut value =
-        |name: &'static str| field(name).map_or(Val::NULL, |edn| to_val(builder.values(), edn));
+    let mut value = |name: &'static str| {
+        field(name).map_or(Val::NULL, |edn| intern_edn(builder.values_mut(), edn))
+    };
     let (key, node, value) = (value("key"), value("node"), value("value"));
     let origin = match kind {
         EventKind::Invoke => Origin {
@@ -116,7 +123,7 @@ fn take_form(
         _ => Origin::default(),
     };
     let event = Event {
-        line: place.line,
+        line: source.line,
         process,
         kind,
         function,
@@ -125,11 +132,11 @@ fn take_form(
         time_ns,
         origin,
     };
-    let taken = builder.take(&event);
-    taken.map_err(|problem| place.error(problem.to_string()))
+    let result = builder.push(&event);
+    result.map_err(|error| source.error(error.to_string()))
 }
 
-fn kind(name: &str) -> Option<EventKind> {
+fn parse_kind(name: &str) -> Option<EventKind> {
     match name {
         "invoke" => Some(EventKind::Invoke),
         "ok" => Some(EventKind::Ok),
@@ -139,60 +146,62 @@ fn kind(name: &str) -> Option<EventKind> {
     }
 }
 
-fn untagged<'a, 'e>(mut edn: &'a Edn<'e>) -> &'a Edn<'e> {
+fn strip_tags<'a, 'e>(mut edn: &'a Edn<'e>) -> &'a Edn<'e> {
     while let Edn::Tagged(_, inner) = edn {
         edn = inner;
     }
     edn
 }
 
-/// The reason why a form is not supported, if so.
-fn unusable(edn: &Edn<'_>, levels: u8) -> Option<&'static str> {
-    let Some(levels) = levels.checked_sub(1) else {
-        return Some(TOO_DEEP);
+/// Returns an error message if the form is nested too deeply or contains a non-finite number.
+fn find_unsupported(edn: &Edn<'_>, max_depth: u8) -> Option<&'static str> {
+    let Some(remaining_depth) = max_depth.checked_sub(1) else {
+        return Some(TOO_DEEP_MESSAGE);
     };
-    let inside = |edn| unusable(edn, levels);
+    let check_child = |edn| find_unsupported(edn, remaining_depth);
     match edn {
-        Edn::Vector(items) | Edn::List(items) => items.iter().find_map(inside),
-        Edn::Set(items) => items.iter().find_map(inside),
+        Edn::Vector(items) | Edn::List(items) => items.iter().find_map(check_child),
+        Edn::Set(items) => items.iter().find_map(check_child),
         Edn::Map(fields) => {
             let mut fields = fields.iter();
-            fields.find_map(|(name, value)| inside(name).or_else(|| inside(value)))
+            fields.find_map(|(name, value)| check_child(name).or_else(|| check_child(value)))
         }
-        Edn::Tagged(_, edn) => inside(edn),
+        Edn::Tagged(_, edn) => check_child(edn),
         Edn::Double(double) if !double.is_finite() => Some("Number out of range."),
         _ => None,
     }
 }
 
 /// Interns a form. Most values are integers, which need no allocation.
-fn to_val(values: &mut Values, edn: &Edn<'_>) -> Val {
+fn intern_edn(values: &mut ValueTable, edn: &Edn<'_>) -> Val {
     match edn {
         Edn::Nil => Val::NULL,
-        Edn::Int(integer) => Val::small(*integer).unwrap_or_else(|| values.number(&json(edn))),
-        Edn::Vector(items) | Edn::List(items) => {
-            let items: Vec<Val> = items.iter().map(|item| to_val(values, item)).collect();
-            values.list(items)
+        Edn::Int(integer) => {
+            Val::from_integer(*integer).unwrap_or_else(|| values.intern(&to_json(edn)))
         }
-        _ => values.number(&json(edn)),
+        Edn::Vector(items) | Edn::List(items) => {
+            let items: Vec<Val> = items.iter().map(|item| intern_edn(values, item)).collect();
+            values.intern_list(items)
+        }
+        _ => values.intern(&to_json(edn)),
     }
 }
 
-fn json(edn: &Edn<'_>) -> Value {
+fn to_json(edn: &Edn<'_>) -> Value {
     match edn {
-        Edn::Vector(items) | Edn::List(items) => items.iter().map(json).collect(),
-        Edn::Set(items) => items.iter().map(json).collect(),
+        Edn::Vector(items) | Edn::List(items) => items.iter().map(to_json).collect(),
+        Edn::Set(items) => items.iter().map(to_json).collect(),
         Edn::Map(fields) => {
             let fields = fields
                 .iter()
-                .map(|(name, value)| (name_of(name), json(value)));
+                .map(|(name, value)| (to_json_key(name), to_json(value)));
             Value::Object(fields.collect::<Map<_, _>>())
         }
         Edn::Key(name) => format!(":{name}").into(),
         Edn::Symbol(text) | Edn::Str(text) => text.as_ref().into(),
         Edn::Int(integer) => (*integer).into(),
-        Edn::Tagged(_, inner) => json(inner),
-        // Other numbers were refused before.
+        Edn::Tagged(_, inner) => to_json(inner),
+        // Non-finite numbers have already been rejected.
         Edn::Double(double) => Number::from_f64(double.0).map_or(Value::Null, Value::Number),
         Edn::Char(char) => char.to_string().into(),
         Edn::Bool(bool) => (*bool).into(),
@@ -201,45 +210,46 @@ fn json(edn: &Edn<'_>) -> Value {
     }
 }
 
-fn name_of(edn: &Edn<'_>) -> String {
-    match json(edn) {
+fn to_json_key(edn: &Edn<'_>) -> String {
+    match to_json(edn) {
         Value::String(text) => text,
         other => other.to_string(),
     }
 }
 
-pub(super) fn at_end() -> String {
+/// Returns the error message for input that ends in the middle of a form.
+pub(super) fn unexpected_eof_message() -> String {
     "Unexpected end of file. The history may have been truncated.".to_owned()
 }
 
-fn malformed(place: &Place<'_>, error: &Error) -> ReadError {
-    let is_at_end = error.ptr == Some(place.text.len());
-    let what = match &error.code {
-        Code::UnexpectedEOF if is_at_end => at_end(),
+fn syntax_error(source: &FormSource<'_>, error: &Error) -> ReadError {
+    let is_at_end = error.ptr == Some(source.text.len());
+    let message = match &error.code {
+        Code::UnexpectedEOF if is_at_end => unexpected_eof_message(),
         Code::UnexpectedEOF => "This map has a key without a value.".to_owned(),
         Code::UnmatchedDelimiter(found) => format!("Unmatched `{found}`."),
         Code::InvalidNumber => "This number is invalid or does not fit in 64 bits.".to_owned(),
         other => format!("Invalid EDN ({other:?})."),
     };
-    let lines_on = error.line.map_or(0, |line| line.saturating_sub(1));
-    place.error_at(lines_on, error.column, what)
+    let line_offset = error.line.map_or(0, |line| line.saturating_sub(1));
+    source.error_at(line_offset, error.column, message)
 }
 
 #[cfg(test)]
 mod tests {
     use crate::recorded::{History, read_edn, read_json_lines};
 
-    fn shown(history: &History) -> Vec<String> {
-        let show = |value| history.values.show(value);
+    fn format_ops(history: &History) -> Vec<String> {
+        let show = |value| history.values.display(value);
         let ops = history.ops.iter().map(|op| {
             format!(
                 "{} {} {} {}-{} {:?}",
                 show(history.processes[op.process as usize]),
                 history.functions[usize::from(op.function)],
-                show(op.argument) + &show(op.answer),
+                show(op.argument) + &show(op.response),
                 op.call_line,
                 op.ret_line,
-                op.end
+                op.outcome
             )
         });
         ops.collect()
@@ -255,72 +265,72 @@ mod tests {
         {:process 8, :type :ok, :f :read, :value [1 #{2} {:a \"b\"} 2.5 :k \\x true]}";
 
     #[test]
-    fn a_map_for_each_event_with_or_without_a_vector_around() {
+    fn parses_events_with_and_without_outer_vector() {
         let expected = [
             "7 write 33 2-5 Ok",
             r#"8 read null[1,[2],{":a":"b"},2.5,":k","x",true] 7-8 Ok"#,
         ];
         let (history, error) = read_edn(LINES.as_bytes());
         assert_eq!(error, None);
-        assert_eq!(shown(&history), expected);
+        assert_eq!(format_ops(&history), expected);
         assert_eq!((history.ops[0].call_ns, history.ops[0].ret_ns), (5, 9));
-        assert_eq!(history.faults.spans(), [(1, crate::timed::NEVER)]);
+        assert_eq!(history.faults.merged_spans(), [(1, crate::timed::NEVER)]);
         let (history, error) = read_edn(format!("[{LINES}\n]").as_bytes());
         assert_eq!(error, None);
-        assert_eq!(shown(&history), expected);
+        assert_eq!(format_ops(&history), expected);
     }
 
     #[test]
-    fn edn_and_json_are_the_same_history() {
+    fn edn_and_json_parse_to_same_history() {
         let edn = "{:process 0 :type :invoke :f :cas :value [1 2]}
                    {:process 0 :type :fail :f :cas :value [1 2]}";
         let json = "{\"process\":0,\"type\":\"invoke\",\"f\":\"cas\",\"value\":[1,2]}
                    {\"process\":0,\"type\":\"fail\",\"f\":\"cas\",\"value\":[1,2]}";
         assert_eq!(
-            shown(&read_edn(edn.as_bytes()).0),
-            shown(&read_json_lines(json.as_bytes()).0)
+            format_ops(&read_edn(edn.as_bytes()).0),
+            format_ops(&read_json_lines(json.as_bytes()).0)
         );
     }
 
     #[test]
-    fn errors_have_a_place() {
+    fn errors_report_location() {
         let error = |text: &str| {
             let (_, error) = read_edn(text.as_bytes());
-            error.expect("a mistake").to_string()
+            error.expect("the input is invalid").to_string()
         };
-        let begin = "{:process 0 :type :invoke :f :read}\n";
+        let invocation = "{:process 0 :type :invoke :f :read}\n";
         let cases = [
             (
-                format!("{begin}{{:process 0 :type"),
+                format!("{invocation}{{:process 0 :type"),
                 "line 2, column 18: Unexpected end of file",
             ),
-            (format!("[{begin}"), "line 2: Unexpected end of file"),
+            (format!("[{invocation}"), "line 2: Unexpected end of file"),
             (
-                format!("{begin}{{:process 0,\n :type :ok)}}"),
+                format!("{invocation}{{:process 0,\n :type :ok)}}"),
                 "line 3, column 11: Unmatched `)`. Input: ` :type :ok)`.",
             ),
             (
-                format!("{begin}{{:process}}\n"),
+                format!("{invocation}{{:process}}\n"),
                 "line 2, column 10: This map has a key without a value.",
             ),
             (
-                begin.replace("}", " :value 99999999999999999999}"),
+                invocation.replace("}", " :value 99999999999999999999}"),
                 "line 1, column 43: This number is invalid or does not fit in 64 bits.",
             ),
             (
-                begin.replace("}", " :value 1e999}"),
+                invocation.replace("}", " :value 1e999}"),
                 "line 1: Number out of range.",
             ),
             (
-                begin.replace("}", " :time -1}"),
+                invocation.replace("}", " :time -1}"),
                 "line 1: The :time must be a non-negative integer (nanoseconds).",
             ),
             (
-                begin.replace("}", &format!(" :value {}}}", "[".repeat(1_000_000))),
+                invocation.replace("}", &format!(" :value {}}}", "[".repeat(1_000_000))),
                 "line 1: Lists and maps are nested more than 127 levels",
             ),
             (
-                begin.replace("}", &format!(" :value {}1}}", "#a ".repeat(100_000))),
+                invocation.replace("}", &format!(" :value {}1}}", "#a ".repeat(100_000))),
                 "line 1: Lists and maps are nested more than 127 levels",
             ),
             (
@@ -333,16 +343,19 @@ mod tests {
             ),
         ];
         for (text, expected) in cases {
-            let told = error(&text);
-            assert!(told.starts_with(expected), "{told}");
+            let message = error(&text);
+            assert!(message.starts_with(expected), "{message}");
         }
-        let mut bytes = begin.as_bytes().to_vec();
+        let mut bytes = invocation.as_bytes().to_vec();
         bytes.extend(b"{:process 0,\n :f \"\xff\"}");
         let (history, error) = read_edn(&bytes);
         assert_eq!(
             (history.ops.len(), error.map(|error| error.line)),
             (1, Some(3))
         );
-        assert_eq!(read_edn(format!("{begin}oops").as_bytes()).0.ops.len(), 1);
+        assert_eq!(
+            read_edn(format!("{invocation}oops").as_bytes()).0.ops.len(),
+            1
+        );
     }
 }

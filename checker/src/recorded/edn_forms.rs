@@ -1,175 +1,181 @@
-//! Histories in Jepsen's EDN: a map for each event, in sequence or in one vector.
+//! Reads histories in Jepsen's EDN format: one map per event, optionally wrapped in a vector.
 
-use super::edn::{TOO_DEEP, at_end, take};
-use super::mistake::quoted;
-use super::value::LEVELS;
-use super::{History, HistoryBuilder, LONGEST_BYTES, Read, ReadError, Values};
+use super::edn::{TOO_DEEP_MESSAGE, push_form, unexpected_eof_message};
+use super::mistake::format_excerpt;
+use super::value::MAX_DEPTH;
+use super::{History, HistoryBuilder, MAX_EVENT_BYTES, ParsedHistory, ReadError, ValueTable};
 
-/// Reads a history in blocks of any size, form by form.
+/// An incremental reader for EDN histories that accepts input in blocks of any size.
 ///
-/// Events without a process are skipped; those of `:nemesis` record when faults were active. Tagged
-/// values are read without their tags, keywords as texts with a colon, and sets as sorted lists.
+/// Events whose process is `nil` are skipped. `:nemesis` events record when faults were active.
+/// Tags are dropped, keywords become strings that start with a colon, and sets become sorted lists.
 ///
-/// Takes time in proportion to the bytes, and memory for the operations and one form.
+/// Runs in linear time, and buffers only the current form.
 #[derive(Debug, Default)]
-pub struct EdnForms {
+pub struct EdnReader {
     builder: HistoryBuilder,
-    /// The incomplete form, without blanks and comments before it.
+    /// The form being read, without leading whitespace and comments.
     form: Vec<u8>,
-    /// The line in which it began.
+    /// The line on which `form` starts.
     form_line: u32,
-    /// Number of complete lines.
+    /// The number of complete lines read.
     lines: u32,
-    inside: Inside,
-    /// Number of open brackets, including that of a vector around all forms.
-    open: usize,
-    wrap: Wrap,
+    state: LexState,
+    /// The number of unclosed brackets, including that of the outer vector.
+    depth: usize,
+    outer_vector: OuterVector,
     error: Option<ReadError>,
 }
 
 /// The lexical context of a byte.
 #[derive(Debug, Default, Clone, Copy)]
-enum Inside {
+enum LexState {
     #[default]
     Code,
     Comment,
-    Text,
-    /// After a backslash in a text.
+    String,
+    /// After a backslash in a string.
     Escape,
-    /// After a backslash elsewhere: `\[` is a character.
-    Letter,
+    /// After a backslash outside a string, as in the character literal `\[`.
+    CharLiteral,
 }
 
-/// Whether there is one vector around all forms.
+/// The state of the optional vector (or list) that wraps all events.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-enum Wrap {
+enum OuterVector {
     #[default]
     Unknown,
     None,
     Open,
-    /// What follows is ignored.
+    /// The vector has ended. Any remaining input is ignored.
     Closed,
 }
 
-impl EdnForms {
-    /// Takes the next bytes. What follows an error is ignored.
+impl EdnReader {
+    /// Parses the next block of input. Input after an error is ignored.
     pub fn feed(&mut self, block: &[u8]) {
         for byte in block {
-            if self.has_ended() {
+            if self.is_done() {
                 return;
             }
-            self.take_byte(*byte);
+            self.scan_byte(*byte);
             self.lines += u32::from(*byte == b'\n');
         }
     }
 
-    /// Whether the rest of the input is ignored.
-    pub(super) fn has_ended(&self) -> bool {
-        self.error.is_some() || self.wrap == Wrap::Closed
+    /// Returns whether further input is ignored, after an error or the end of the outer vector.
+    pub(super) fn is_done(&self) -> bool {
+        self.error.is_some() || self.outer_vector == OuterVector::Closed
     }
 
-    /// The interned values so far, to add others.
-    pub fn values(&mut self) -> &mut Values {
-        self.builder.values()
+    /// Returns the value table, so that callers can intern more values.
+    pub fn values_mut(&mut self) -> &mut ValueTable {
+        self.builder.values_mut()
     }
 
-    /// The history so far.
+    /// Returns the history parsed so far.
     #[must_use]
-    pub fn so_far(&self) -> &History {
-        self.builder.so_far()
+    pub fn history(&self) -> &History {
+        self.builder.history()
     }
 
-    /// The history, and the error that ended it, if there was one.
+    /// Ends the input and returns the history with the error that stopped parsing, if any.
     #[must_use]
-    pub fn finish(mut self) -> Read {
-        if !self.has_ended() {
-            self.end_form();
+    pub fn finish(mut self) -> ParsedHistory {
+        if !self.is_done() {
+            self.finish_form();
         }
-        if !self.has_ended() && (self.wrap == Wrap::Open || !self.form.is_empty()) {
-            self.fail(at_end());
+        if !self.is_done() && (self.outer_vector == OuterVector::Open || !self.form.is_empty()) {
+            self.fail(unexpected_eof_message());
         }
         (self.builder.finish(), self.error)
     }
 
-    fn take_byte(&mut self, byte: u8) {
-        self.inside = match (self.inside, byte) {
-            (Inside::Comment, b'\n') | (Inside::Text, b'"') | (Inside::Letter, _) => Inside::Code,
-            (Inside::Text, b'\\') => Inside::Escape,
-            (Inside::Escape, _) => Inside::Text,
-            (Inside::Code, _) => return self.take_code(byte),
-            (inside, _) => inside,
+    fn scan_byte(&mut self, byte: u8) {
+        self.state = match (self.state, byte) {
+            (LexState::Comment, b'\n') | (LexState::String, b'"') | (LexState::CharLiteral, _) => {
+                LexState::Code
+            }
+            (LexState::String, b'\\') => LexState::Escape,
+            (LexState::Escape, _) => LexState::String,
+            (LexState::Code, _) => return self.scan_code_byte(byte),
+            (state, _) => state,
         };
-        self.keep(byte);
+        self.append_byte(byte);
     }
 
-    fn take_code(&mut self, byte: u8) {
-        let is_outside = self.open == usize::from(self.wrap == Wrap::Open);
+    fn scan_code_byte(&mut self, byte: u8) {
+        let is_top_level = self.depth == usize::from(self.outer_vector == OuterVector::Open);
         match byte {
-            b'"' => self.inside = Inside::Text,
-            b';' => self.inside = Inside::Comment,
-            b'\\' => self.inside = Inside::Letter,
-            b'[' | b'(' if self.wrap == Wrap::Unknown && self.form.is_empty() => {
-                self.wrap = Wrap::Open;
-                self.open = 1;
+            b'"' => self.state = LexState::String,
+            b';' => self.state = LexState::Comment,
+            b'\\' => self.state = LexState::CharLiteral,
+            b'[' | b'(' if self.outer_vector == OuterVector::Unknown && self.form.is_empty() => {
+                self.outer_vector = OuterVector::Open;
+                self.depth = 1;
                 return;
             }
             b'[' | b'(' | b'{' => {
-                self.open += 1;
-                if self.open > usize::from(LEVELS) + 2 {
-                    return self.fail(TOO_DEEP.to_owned());
+                self.depth += 1;
+                if self.depth > usize::from(MAX_DEPTH) + 2 {
+                    return self.fail(TOO_DEEP_MESSAGE.to_owned());
                 }
             }
-            b']' | b')' if is_outside && self.wrap == Wrap::Open && self.form.is_empty() => {
-                self.wrap = Wrap::Closed;
+            b']' | b')'
+                if is_top_level
+                    && self.outer_vector == OuterVector::Open
+                    && self.form.is_empty() =>
+            {
+                self.outer_vector = OuterVector::Closed;
                 return;
             }
             b']' | b')' | b'}' => {
-                self.keep(byte);
-                self.open = self.open.saturating_sub(1);
-                if self.open <= usize::from(self.wrap == Wrap::Open) {
-                    self.end_form();
+                self.append_byte(byte);
+                self.depth = self.depth.saturating_sub(1);
+                if self.depth <= usize::from(self.outer_vector == OuterVector::Open) {
+                    self.finish_form();
                 }
                 return;
             }
-            // A line that is not a map is an error. Only the value of a tag may follow in the next
-            // line.
-            b'\n' if is_outside && !self.form.starts_with(b"#") => return self.end_form(),
+            // A newline ends a top-level form, so that a line that is not a map is reported as an
+            // error. Only a tag may have its value on the next line.
+            b'\n' if is_top_level && !self.form.starts_with(b"#") => return self.finish_form(),
             _ => {}
         }
-        self.keep(byte);
+        self.append_byte(byte);
     }
 
-    /// Adds a byte to the form, unless it is a blank or a comment before one.
-    fn keep(&mut self, byte: u8) {
+    /// Appends a byte to the current form, skipping leading whitespace and comments.
+    fn append_byte(&mut self, byte: u8) {
         if self.form.is_empty() {
-            let is_comment = matches!(self.inside, Inside::Comment);
+            let is_comment = matches!(self.state, LexState::Comment);
             if is_comment || byte.is_ascii_whitespace() || byte == b',' {
                 return;
             }
             self.form_line = self.lines + 1;
-            if self.wrap == Wrap::Unknown {
-                self.wrap = Wrap::None;
+            if self.outer_vector == OuterVector::Unknown {
+                self.outer_vector = OuterVector::None;
             }
         }
         self.form.push(byte);
-        if self.form.len() > LONGEST_BYTES {
+        if self.form.len() > MAX_EVENT_BYTES {
             self.fail("This event is longer than the limit of 256 MB.".to_owned());
         }
     }
 
-    fn end_form(&mut self) {
+    fn finish_form(&mut self) {
         if self.form.is_empty() {
             return;
         }
-        match take(&mut self.builder, self.form_line, &self.form) {
+        match push_form(&mut self.builder, self.form_line, &self.form) {
             Ok(true) => self.form.clear(),
-            // A discarded form is kept, as part of the one that follows.
+            // A discarded form stays in the buffer and is parsed together with the next form.
             Ok(false) => {}
             Err(error) => self.error = Some(error),
         }
     }
 
-    fn fail(&mut self, what: String) {
+    fn fail(&mut self, message: String) {
         let line = self.form.split(|byte| *byte == b'\n').next();
         self.error = Some(ReadError {
             line: if self.form.is_empty() {
@@ -178,16 +184,16 @@ impl EdnForms {
                 self.form_line
             },
             column: None,
-            quote: quoted(line.unwrap_or_default()),
-            what,
+            excerpt: format_excerpt(line.unwrap_or_default()),
+            message,
         });
     }
 }
 
-/// Reads a whole history, as [`EdnForms`] does.
+/// Parses a complete EDN history. See [`EdnReader`] for the format.
 #[must_use]
-pub fn read_edn(bytes: &[u8]) -> Read {
-    let mut forms = EdnForms::default();
-    forms.feed(bytes);
-    forms.finish()
+pub fn read_edn(bytes: &[u8]) -> ParsedHistory {
+    let mut reader = EdnReader::default();
+    reader.feed(bytes);
+    reader.finish()
 }

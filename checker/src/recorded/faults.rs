@@ -2,93 +2,100 @@
 
 use crate::timed::NEVER;
 
-/// Intervals of a history in which a fault was active.
+/// The intervals of a history during which faults were active.
 #[derive(Debug, Clone, Default)]
-pub struct Faults {
-    spans: Vec<Span>,
+pub struct FaultIntervals {
+    spans: Vec<FaultSpan>,
 }
 
 #[derive(Debug, Clone)]
-struct Span {
+struct FaultSpan {
     fault: Box<str>,
-    /// Position of the first event while it was active.
-    from: u32,
-    /// Position of the first event after it, or [`NEVER`].
-    to: u32,
+    /// The position of the first event during the fault.
+    start: u32,
+    /// The position of the first event after the fault, or [`NEVER`].
+    end: u32,
 }
 
 /// The effect of a nemesis event on a fault.
-enum Change<'a> {
+enum FaultChange<'a> {
     Start(&'a str),
     Stop(&'a str),
 }
 
-impl Faults {
-    /// Whether the history records any faults.
+impl FaultIntervals {
+    /// Returns whether the history records any faults.
     #[must_use]
-    pub fn are_known(&self) -> bool {
+    pub fn has_faults(&self) -> bool {
         !self.spans.is_empty()
     }
 
-    /// Takes an event of the nemesis before the event at this position.
+    /// Records a nemesis event that occurred just before the client event at `position`.
     ///
-    /// The nemesis records everything twice, as an invocation and a completion. A fault is active
-    /// from the first event of its start to the last of its end.
-    pub(super) fn take(&mut self, function: &str, position: u32) {
+    /// The nemesis logs each action twice, as an invocation and a completion. A fault is active
+    /// from its first start event to its last stop event.
+    pub(super) fn record(&mut self, function: &str, position: u32) {
         match self.parse(function) {
-            Some(Change::Start(fault)) if self.active(fault).is_none() => self.spans.push(Span {
-                fault: fault.into(),
-                from: position,
-                to: NEVER,
-            }),
-            Some(Change::Stop(fault)) => {
+            Some(FaultChange::Start(fault)) if self.active_span(fault).is_none() => {
+                self.spans.push(FaultSpan {
+                    fault: fault.into(),
+                    start: position,
+                    end: NEVER,
+                })
+            }
+            Some(FaultChange::Stop(fault)) => {
                 let mut spans = self.spans.iter_mut().rev();
                 if let Some(span) = spans.find(|span| *span.fault == *fault) {
-                    span.to = position;
+                    span.end = position;
                 }
             }
             _ => {}
         }
     }
 
-    /// Parses the functions of Jepsen's own nemeses. `start` ends `kill`, and otherwise starts the
-    /// fault that `stop` ends.
-    fn parse<'a>(&self, function: &'a str) -> Option<Change<'a>> {
+    /// Parses the function names of Jepsen's built-in nemeses. `start` is ambiguous: it means
+    /// restart if the history has had a `kill`, and otherwise starts the fault that `stop` ends.
+    fn parse<'a>(&self, function: &'a str) -> Option<FaultChange<'a>> {
         let was_killed = || self.spans.iter().any(|span| *span.fault == *"kill");
         Some(match function {
-            "kill" | "crash" => Change::Start("kill"),
-            "start" if was_killed() => Change::Stop("kill"),
-            "start" => Change::Start(""),
-            "stop" => Change::Stop(""),
-            "pause" => Change::Start("pause"),
-            "resume" => Change::Stop("pause"),
-            "partition" => Change::Start("partition"),
-            "heal" => Change::Stop("partition"),
-            "bump" | "strobe" | "bump-clock" | "strobe-clock" => Change::Start("clock"),
-            "reset" | "reset-clock" => Change::Stop("clock"),
+            "kill" | "crash" => FaultChange::Start("kill"),
+            "start" if was_killed() => FaultChange::Stop("kill"),
+            "start" => FaultChange::Start(""),
+            "stop" => FaultChange::Stop(""),
+            "pause" => FaultChange::Start("pause"),
+            "resume" => FaultChange::Stop("pause"),
+            "partition" => FaultChange::Start("partition"),
+            "heal" => FaultChange::Stop("partition"),
+            "bump" | "strobe" | "bump-clock" | "strobe-clock" => FaultChange::Start("clock"),
+            "reset" | "reset-clock" => FaultChange::Stop("clock"),
             _ => {
-                let on = function.strip_prefix("start-").map(Change::Start);
-                return on.or_else(|| function.strip_prefix("stop-").map(Change::Stop));
+                let on = function.strip_prefix("start-").map(FaultChange::Start);
+                return on.or_else(|| function.strip_prefix("stop-").map(FaultChange::Stop));
             }
         })
     }
 
-    fn active(&self, fault: &str) -> Option<&Span> {
+    fn active_span(&self, fault: &str) -> Option<&FaultSpan> {
         let mut spans = self.spans.iter();
-        spans.find(|span| *span.fault == *fault && span.to == NEVER)
+        spans.find(|span| *span.fault == *fault && span.end == NEVER)
     }
 
-    /// The merged intervals, in order: from the first position to the one after the last.
+    /// Returns the half-open position ranges during which any fault was active, sorted and merged.
     #[must_use]
-    pub fn spans(&self) -> Vec<(u32, u32)> {
-        let mut joined: Vec<(u32, u32)> = Vec::new();
-        for Span { from, to, .. } in &self.spans {
-            match joined.last_mut() {
-                Some((_, end)) if *from <= *end => *end = (*end).max(*to),
-                _ => joined.push((*from, *to)),
+    pub fn merged_spans(&self) -> Vec<(u32, u32)> {
+        let mut merged: Vec<(u32, u32)> = Vec::new();
+        for FaultSpan {
+            start: from,
+            end: to,
+            ..
+        } in &self.spans
+        {
+            match merged.last_mut() {
+                Some((_, last_end)) if *from <= *last_end => *last_end = (*last_end).max(*to),
+                _ => merged.push((*from, *to)),
             }
         }
-        joined
+        merged
     }
 }
 
@@ -97,15 +104,15 @@ mod tests {
     use super::*;
 
     fn spans(events: &[(&str, u32)]) -> Vec<(u32, u32)> {
-        let mut faults = Faults::default();
+        let mut faults = FaultIntervals::default();
         for (function, position) in events {
-            faults.take(function, *position);
+            faults.record(function, *position);
         }
-        faults.spans()
+        faults.merged_spans()
     }
 
     #[test]
-    fn a_fault_lasts_from_its_first_event_to_its_last() {
+    fn fault_spans_first_start_to_last_stop() {
         let partition = [
             ("start-partition", 2),
             ("start-partition", 3),
@@ -120,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_at_the_same_time_are_one_span() {
+    fn overlapping_faults_are_merged() {
         let two = [("pause", 1), ("bump-clock", 3), ("resume", 5)];
         assert_eq!(spans(&two), [(1, NEVER)]);
         let three = [("pause", 1), ("kill", 3), ("start", 4), ("resume", 7)];

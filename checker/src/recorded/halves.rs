@@ -1,83 +1,85 @@
-//! Values with lone surrogates: JavaScript splits texts between the two surrogates of an emoji, and
-//! writes `"\ud83d"`. That is JSON, but not a text that a Rust string can hold.
+//! Interns JSON values that contain lone surrogates. JavaScript can split a string in the middle of
+//! a surrogate pair and write `"\ud83d"`. That is valid JSON, but a Rust string cannot hold it.
 
 use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 use serde_json::{Error, Value};
 
-use super::{Val, Values};
+use super::{Val, ValueTable};
 
-/// Number of characters of an escape: `\ud83d`.
-const ESCAPE: usize = 6;
+/// The length of a Unicode escape such as `\ud83d`.
+const ESCAPE_LEN: usize = 6;
 
-impl Values {
-    /// Interns a value with lone surrogates, which are kept as escapes. Lists and objects are
-    /// parsed level by level, down to those that the library can read.
+impl ValueTable {
+    /// Interns JSON that `serde_json` rejected with `error`, keeping lone surrogates as escapes.
+    /// Arrays and objects are split recursively until `serde_json` can parse the parts.
     ///
     /// # Errors
-    /// Returns `error` if there is no lone surrogate, or if there are more than this number of
-    /// `levels`.
-    pub(super) fn with_lone_surrogates(
+    ///
+    /// Returns `error` if `json` has no lone surrogate or `max_depth` is zero. Also fails if a
+    /// nested value is invalid or too deep.
+    pub(super) fn intern_with_lone_surrogates(
         &mut self,
         json: &str,
-        levels: u8,
+        max_depth: u8,
         error: Error,
     ) -> Result<Val, Error> {
-        let lone_surrogates = lone_surrogates(json);
-        let inside = match levels.checked_sub(1) {
-            Some(inside) if !lone_surrogates.is_empty() => inside,
+        let lone_surrogates = find_lone_surrogates(json);
+        let child_depth = match max_depth.checked_sub(1) {
+            Some(depth) if !lone_surrogates.is_empty() => depth,
             _ => return Err(error),
         };
-        let mut number = |item: &RawValue| self.json_within(item.get(), inside);
+        let mut intern = |item: &RawValue| self.intern_json_with_depth(item.get(), child_depth);
         if json.starts_with('[') {
             let items: Vec<&RawValue> = serde_json::from_str(json)?;
-            let items = items.into_iter().map(number);
+            let items = items.into_iter().map(intern);
             let items = items.collect::<Result<Vec<Val>, Error>>()?;
-            return Ok(self.list(items));
+            return Ok(self.intern_list(items));
         }
         if json.starts_with('{') {
             let fields: BTreeMap<String, &RawValue> = serde_json::from_str(json)?;
             let fields = fields.into_iter().map(|(name, item)| {
-                let item = number(item)?;
+                let item = intern(item)?;
                 Ok((Value::from(name), item))
             });
             let fields = fields.collect::<Result<Vec<(Value, Val)>, Error>>()?;
             let fields = fields.iter();
-            let fields = fields.map(|(name, item)| format!("{name}:{}", self.whole(*item)));
+            let fields = fields.map(|(name, item)| format!("{name}:{}", self.to_json(*item)));
             let fields: Vec<String> = fields.collect();
-            return Ok(self.place(&format!("{{{}}}", fields.join(","))));
+            return Ok(self.intern_canonical(&format!("{{{}}}", fields.join(","))));
         }
-        Ok(self.place(&canonical_text(json, &lone_surrogates)?))
+        Ok(self.intern_canonical(&canonicalize_string(json, &lone_surrogates)?))
     }
 }
 
-/// The canonical text with these lone surrogates.
-fn canonical_text(json: &str, lone_surrogates: &[usize]) -> Result<String, Error> {
+/// Canonicalizes a JSON string literal, keeping the lone surrogates at the given offsets as
+/// lowercase escapes.
+fn canonicalize_string(json: &str, lone_surrogates: &[usize]) -> Result<String, Error> {
     let (mut text, mut from) = (String::from("\""), 1);
     for surrogate in lone_surrogates.iter().copied().chain([json.len() - 1]) {
-        let whole: Value = serde_json::from_str(&format!("\"{}\"", &json[from..surrogate]))?;
-        let whole = whole.to_string();
-        text += &whole[1..whole.len() - 1];
-        from = json.len().min(surrogate + ESCAPE);
+        let segment: Value = serde_json::from_str(&format!("\"{}\"", &json[from..surrogate]))?;
+        let segment = segment.to_string();
+        text += &segment[1..segment.len() - 1];
+        from = json.len().min(surrogate + ESCAPE_LEN);
         text += &json[surrogate..from].to_lowercase();
     }
     Ok(text)
 }
 
-/// Positions of surrogates without their other half.
-fn lone_surrogates(json: &str) -> Vec<usize> {
+/// Returns the byte offsets of all unpaired surrogate escapes.
+fn find_lone_surrogates(json: &str) -> Vec<usize> {
     let mut lone_surrogates = Vec::new();
     let mut at = 0;
     while let Some(found) = json.get(at..).and_then(|rest| rest.find('\\')) {
         at += found;
-        at += match [at, at + ESCAPE].map(|at| surrogate(json, at)) {
-            [Some(Surrogate::High), Some(Surrogate::Low)] => 2 * ESCAPE,
+        at += match [at, at + ESCAPE_LEN].map(|at| parse_surrogate(json, at)) {
+            [Some(Surrogate::High), Some(Surrogate::Low)] => 2 * ESCAPE_LEN,
             [Some(_), _] => {
                 lone_surrogates.push(at);
-                ESCAPE
+                ESCAPE_LEN
             }
-            // Another escape, of at least two characters.
+            // Any other escape is at least two characters long.
             [None, _] => 2,
         };
     }
@@ -89,8 +91,8 @@ enum Surrogate {
     Low,
 }
 
-fn surrogate(json: &str, at: usize) -> Option<Surrogate> {
-    let digits = json.get(at..at + ESCAPE)?.strip_prefix("\\u")?;
+fn parse_surrogate(json: &str, at: usize) -> Option<Surrogate> {
+    let digits = json.get(at..at + ESCAPE_LEN)?.strip_prefix("\\u")?;
     match u16::from_str_radix(digits, 16) {
         Ok(0xd800..0xdc00) => Some(Surrogate::High),
         Ok(0xdc00..0xe000) => Some(Surrogate::Low),
@@ -104,12 +106,12 @@ mod tests {
 
     #[test]
     fn lone_surrogates_are_kept() {
-        let mut values = Values::default();
-        let mut shown = |json: &str| {
-            let value = values.json(json).expect(json);
-            values.whole(value)
+        let mut values = ValueTable::default();
+        let mut round_trip = |json: &str| {
+            let value = values.intern_json(json).expect(json);
+            values.to_json(value)
         };
-        for (json, same) in [
+        for (json, expected) in [
             (r#""\uD83D""#, r#""\ud83d""#),
             (r#""\ude00\ud83d""#, r#""\ude00\ud83d""#),
             (r#""a\u0062\"\ud83dé\n""#, r#""ab\"\ud83dé\n""#),
@@ -122,26 +124,26 @@ mod tests {
                 r#"{"a":1,"b":["\ud83d"]}"#,
             ),
         ] {
-            assert_eq!(shown(json), same);
-            assert_eq!(shown(same), same);
+            assert_eq!(round_trip(json), expected);
+            assert_eq!(round_trip(expected), expected);
         }
         assert_ne!(
-            values.json(r#""\ud83d""#).ok(),
-            values.json(r#""\ud83e""#).ok()
+            values.intern_json(r#""\ud83d""#).ok(),
+            values.intern_json(r#""\ud83e""#).ok()
         );
     }
 
     #[test]
-    fn too_many_levels_are_refused() {
-        let mut values = Values::default();
-        for inside in ["1", r#""\ud83d""#] {
+    fn rejects_excessive_nesting() {
+        let mut values = ValueTable::default();
+        for innermost in ["1", r#""\ud83d""#] {
             let mut nested = |levels: usize| {
-                let json = format!("{}{inside}{}", "[".repeat(levels), "]".repeat(levels));
-                values.json(&json).is_ok()
+                let json = format!("{}{innermost}{}", "[".repeat(levels), "]".repeat(levels));
+                values.intern_json(&json).is_ok()
             };
             assert!(nested(100));
-            assert!(!nested(300) && !nested(100_000), "{inside}");
+            assert!(!nested(300) && !nested(100_000), "{innermost}");
         }
-        assert!(values.json(r#"{"\ud83d":1}"#).is_err());
+        assert!(values.intern_json(r#"{"\ud83d":1}"#).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! One line of a history in JSON Lines.
+//! Parses a single line of a JSON Lines history with `serde_json`.
 
 use std::borrow::Cow;
 
@@ -9,30 +9,30 @@ use serde_json::value::RawValue;
 use super::Val;
 use crate::EventKind;
 
-/// The event in a line.
-pub(super) struct Line<'a> {
-    pub(super) process: Datum<'a>,
+/// An event parsed from one line, before its values are interned.
+pub(super) struct JsonEvent<'a> {
+    pub(super) process: FieldValue<'a>,
     pub(super) kind: EventKind,
     pub(super) f: Cow<'a, str>,
-    pub(super) key: Datum<'a>,
-    pub(super) value: Datum<'a>,
+    pub(super) key: FieldValue<'a>,
+    pub(super) value: FieldValue<'a>,
     pub(super) time: Option<u64>,
-    pub(super) node: Datum<'a>,
+    pub(super) node: FieldValue<'a>,
     pub(super) is_final: bool,
 }
 
-/// A value of a line.
+/// The value of a field in a `JsonEvent`.
 #[derive(Clone, Copy)]
-pub(super) enum Datum<'a> {
-    /// One that is already interned.
-    Known(Val),
-    /// JSON that is not interned yet.
+pub(super) enum FieldValue<'a> {
+    /// A value that needs no interning: null or a small integer.
+    Inline(Val),
+    /// JSON text that still has to be interned.
     Json(&'a str),
 }
 
-/// The required and the optional fields of a line.
+/// The deserialized form of an event.
 #[derive(Deserialize)]
-struct Any<'a> {
+struct RawEvent<'a> {
     #[serde(borrow)]
     process: &'a RawValue,
     #[serde(rename = "type")]
@@ -45,36 +45,40 @@ struct Any<'a> {
     value: &'a RawValue,
     #[serde(default)]
     time: Option<u64>,
-    // Histories of other programs may have fields of these names with any value.
+    // Other tools may use `node` and `final` for their own purposes, so accept any value.
     #[serde(borrow, default = "null")]
     node: &'a RawValue,
     #[serde(borrow, default = "null", rename = "final")]
     is_final: &'a RawValue,
 }
 
-/// The default of a missing field.
+/// Returns the default value for a missing field.
 fn null<'a>() -> &'a RawValue {
     RawValue::NULL
 }
 
-impl<'a> From<Any<'a>> for Line<'a> {
-    fn from(any: Any<'a>) -> Self {
+impl<'a> From<RawEvent<'a>> for JsonEvent<'a> {
+    fn from(raw: RawEvent<'a>) -> Self {
         Self {
-            process: Datum::Json(any.process.get()),
-            kind: any.kind,
-            f: any.f,
-            key: Datum::Json(any.key.get()),
-            value: Datum::Json(any.value.get()),
-            time: any.time,
-            node: Datum::Json(any.node.get()),
-            is_final: any.is_final.get() == "true",
+            process: FieldValue::Json(raw.process.get()),
+            kind: raw.kind,
+            f: raw.f,
+            key: FieldValue::Json(raw.key.get()),
+            value: FieldValue::Json(raw.value.get()),
+            time: raw.time,
+            node: FieldValue::Json(raw.node.get()),
+            is_final: raw.is_final.get() == "true",
         }
     }
 }
 
-/// Parses the event in a line, in any notation of JSON.
-pub(super) fn any_line<'a>(bytes: &'a [u8], text: Option<&'a str>) -> Result<Line<'a>, Error> {
-    let line: Any<'a> = match text {
+/// Parses an event with the general JSON parser. `text` holds the same bytes if they are already
+/// known to be UTF-8.
+pub(super) fn parse_line<'a>(
+    bytes: &'a [u8],
+    text: Option<&'a str>,
+) -> Result<JsonEvent<'a>, Error> {
+    let line: RawEvent<'a> = match text {
         Some(text) => serde_json::from_str(text),
         None => serde_json::from_slice(bytes),
     }?;

@@ -1,4 +1,4 @@
-//! The keys of a history, and the operations of each.
+//! Groups the operations of a history by key.
 
 use std::borrow::Cow;
 
@@ -6,93 +6,93 @@ use rustc_hash::FxHashMap;
 
 use super::Val;
 
-/// Keys in the order in which they appear.
+/// An index of operations by key. Keys are numbered in order of first appearance.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Keys {
-    places: FxHashMap<Val, u32>,
-    /// By key: its number of operations.
+pub(crate) struct KeyIndex {
+    key_ids: FxHashMap<Val, u32>,
+    /// The number of operations on each key.
     counts: Vec<u32>,
-    /// By operation: the place of its key. Empty while there is only one key.
-    place_of: Vec<u32>,
+    /// The key ID of each operation. Empty while there is only one key.
+    op_key_ids: Vec<u32>,
     last: Option<(Val, u32)>,
-    /// Set when the history is complete.
-    sorted: Option<Sorted>,
+    /// The cached grouping, set by `finish`.
+    groups: Option<KeyGroups>,
 }
 
-/// The numbers of operations, sorted by key, and the end of each key's range.
+/// Operation indices sorted by key, with the end offset of each key's range.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Sorted {
-    pub(crate) numbers: Vec<u32>,
+pub(crate) struct KeyGroups {
+    pub(crate) op_indices: Vec<u32>,
     pub(crate) ends: Vec<u32>,
 }
 
-impl Keys {
-    /// The keys of these operations.
-    pub(crate) fn of(keys: impl IntoIterator<Item = Val>) -> Self {
+impl KeyIndex {
+    /// Builds the index from the key of each operation, in history order.
+    pub(crate) fn from_keys(keys: impl IntoIterator<Item = Val>) -> Self {
         let mut all = Self::default();
         keys.into_iter()
             .enumerate()
-            .for_each(|(number, key)| all.take(number, key));
+            .for_each(|(op_index, key)| all.push(op_index, key));
         all.finish();
         all
     }
 
-    /// Takes the key of the next operation, which has this number.
-    pub(super) fn take(&mut self, number: usize, key: Val) {
-        let place = match self.last {
-            Some((last, place)) if last == key => place,
-            _ => self.place(number, key),
+    /// Records the key of the next operation, whose index is `op_index`.
+    pub(super) fn push(&mut self, op_index: usize, key: Val) {
+        let key_id = match self.last {
+            Some((last, key_id)) if last == key => key_id,
+            _ => self.intern(op_index, key),
         };
-        self.counts[place as usize] += 1;
+        self.counts[key_id as usize] += 1;
         if self.counts.len() > 1 {
-            self.place_of.push(place);
+            self.op_key_ids.push(key_id);
         }
     }
 
-    fn place(&mut self, number: usize, key: Val) -> u32 {
-        let fresh = self.counts.len() as u32;
-        let place = *self.places.entry(key).or_insert(fresh);
-        if place == fresh {
+    fn intern(&mut self, op_index: usize, key: Val) -> u32 {
+        let next_id = self.counts.len() as u32;
+        let key_id = *self.key_ids.entry(key).or_insert(next_id);
+        if key_id == next_id {
             self.counts.push(0);
-            if fresh == 1 {
-                self.place_of.resize(number, 0);
+            if next_id == 1 {
+                self.op_key_ids.resize(op_index, 0);
             }
         }
-        self.last = Some((key, place));
-        place
+        self.last = Some((key, key_id));
+        key_id
     }
 
-    /// Sorts the complete history.
+    /// Computes and caches the grouping. Call this after the last operation.
     pub(super) fn finish(&mut self) {
-        self.sorted = self.sorted().map(Cow::into_owned);
+        self.groups = self.groups().map(Cow::into_owned);
     }
 
-    /// The operations sorted by key; nothing if all have the same key.
-    pub(crate) fn sorted(&self) -> Option<Cow<'_, Sorted>> {
-        match &self.sorted {
-            Some(sorted) => Some(Cow::Borrowed(sorted)),
+    /// Returns the operations grouped by key, or `None` if there is at most one key.
+    pub(crate) fn groups(&self) -> Option<Cow<'_, KeyGroups>> {
+        match &self.groups {
+            Some(groups) => Some(Cow::Borrowed(groups)),
             None if self.counts.len() > 1 => Some(Cow::Owned(self.sort())),
             None => None,
         }
     }
 
-    /// A counting sort.
-    fn sort(&self) -> Sorted {
+    /// Groups the operations with a counting sort.
+    fn sort(&self) -> KeyGroups {
         let mut sum = 0;
         let starts = self.counts.iter().map(|count| {
             sum += count;
             sum - count
         });
         let mut next: Vec<u32> = starts.collect();
-        let mut numbers = vec![0; self.place_of.len()];
-        for (number, place) in (0..).zip(&self.place_of) {
-            let next = &mut next[*place as usize];
-            numbers[*next as usize] = number;
+        let mut op_indices = vec![0; self.op_key_ids.len()];
+        for (op_index, key_id) in (0..).zip(&self.op_key_ids) {
+            let next = &mut next[*key_id as usize];
+            op_indices[*next as usize] = op_index;
             *next += 1;
         }
         // `next` is now the end of each range.
-        Sorted {
-            numbers,
+        KeyGroups {
+            op_indices,
             ends: next,
         }
     }
@@ -103,21 +103,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn operations_are_sorted_while_they_come_as_when_all_are_there() {
-        let keys = [7, 7, 4, 7, 9, 4].map(|key| Val::small(key).expect("small"));
-        let mut growing = Keys::default();
-        assert_eq!(growing.sorted(), None);
+    fn incremental_grouping_matches_batch_grouping() {
+        let keys =
+            [7, 7, 4, 7, 9, 4].map(|key| Val::from_integer(key).expect("the key fits in 63 bits"));
+        let mut growing = KeyIndex::default();
+        assert_eq!(growing.groups(), None);
         for (number, key) in keys.into_iter().enumerate() {
-            growing.take(number, key);
-            let all = Keys::of(keys[..=number].iter().copied());
-            assert_eq!(growing.sorted(), all.sorted());
-            assert!(!matches!(growing.sorted(), Some(Cow::Borrowed(_))));
+            growing.push(number, key);
+            let all = KeyIndex::from_keys(keys[..=number].iter().copied());
+            assert_eq!(growing.groups(), all.groups());
+            assert!(!matches!(growing.groups(), Some(Cow::Borrowed(_))));
         }
         growing.finish();
-        let Some(Cow::Borrowed(sorted)) = growing.sorted() else {
-            panic!("it is kept");
+        let Some(Cow::Borrowed(sorted)) = growing.groups() else {
+            panic!("`finish` should cache the grouping");
         };
-        assert_eq!(sorted.numbers, [0, 1, 3, 2, 5, 4]);
+        assert_eq!(sorted.op_indices, [0, 1, 3, 2, 5, 4]);
         assert_eq!(sorted.ends, [3, 5, 6]);
     }
 }

@@ -1,62 +1,70 @@
-//! Histories of runs: operations are taken while clients invoke and complete them.
+//! Builds a history during a run, as clients invoke and complete operations.
 
 use serde_json::Value;
 
-use super::{Event, HistoryBuilder, Origin, Problem, Val};
+use super::{Event, EventError, HistoryBuilder, Origin, Val};
 use crate::EventKind;
 use crate::run::{Invocation, Operation};
 
 impl HistoryBuilder {
-    /// Takes the invocation of an operation.
+    /// Appends the invocation of an operation.
     ///
     /// # Errors
-    /// See [`take`](Self::take).
-    pub fn invoke(&mut self, op: &Invocation) -> Result<(), Problem> {
+    ///
+    /// See [`push`](Self::push).
+    pub fn invoke(&mut self, op: &Invocation) -> Result<(), EventError> {
         let origin = Origin {
-            node: self.values().text(&op.node),
+            node: self.values_mut().intern_str(&op.node),
             is_final: op.is_final,
         };
         self.skip_to(op.index);
-        self.take_live(op, EventKind::Invoke, (&op.value, op.time_ns), origin)
+        self.push_live(op, EventKind::Invoke, (&op.value, op.time_ns), origin)
     }
 
-    /// Takes the completion of an operation.
+    /// Appends the completion of an operation.
     ///
     /// # Errors
-    /// See [`take`](Self::take).
-    pub fn complete(&mut self, op: &Operation) -> Result<(), Problem> {
-        let end = &op.completion;
-        self.skip_to(end.index);
-        let what = (&end.value, end.time_ns);
-        self.take_live(&op.invocation, end.kind, what, Origin::default())
+    ///
+    /// See [`push`](Self::push).
+    pub fn complete(&mut self, op: &Operation) -> Result<(), EventError> {
+        let completion = &op.completion;
+        self.skip_to(completion.index);
+        let value_and_time = (&completion.value, completion.time_ns);
+        self.push_live(
+            &op.invocation,
+            completion.kind,
+            value_and_time,
+            Origin::default(),
+        )
     }
 
-    /// Events of other objects keep their places, so that evidence cites the lines of the run.
+    /// Skips the positions of events on other objects, so that line numbers in reports match the
+    /// run's full history.
     fn skip_to(&mut self, index: u64) {
         self.position = self.position.max(index.try_into().unwrap_or(u32::MAX));
     }
 
-    fn take_live(
+    fn push_live(
         &mut self,
         op: &Invocation,
         kind: EventKind,
         (value, time_ns): (&Value, u64),
         origin: Origin,
-    ) -> Result<(), Problem> {
-        // That of the event in `history.jsonl`.
+    ) -> Result<(), EventError> {
+        // The event's line number in `history.jsonl`.
         let line = self.position.saturating_add(1);
-        let values = self.values();
-        let key = op.key.as_ref().map_or(Val::NULL, |key| values.number(key));
+        let values = self.values_mut();
+        let key = op.key.as_ref().map_or(Val::NULL, |key| values.intern(key));
         let event = Event {
             line,
-            process: values.number(&op.process.into()),
+            process: values.intern(&op.process.into()),
             kind,
             function: &op.f,
             key,
-            value: values.number(value),
+            value: values.intern(value),
             time_ns: Some(time_ns),
             origin,
         };
-        self.take(&event)
+        self.push(&event)
     }
 }

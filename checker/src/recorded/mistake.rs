@@ -1,111 +1,114 @@
-//! Errors in lines that are not events: what was expected, the likely cause, and the solution.
+//! Turns JSON parse errors into messages that give the likely cause and a fix.
 
 use serde_json::Error;
 
 use super::ReadError;
 
-/// An error in a line whose number is not known yet.
-pub(super) struct Mistake {
+/// A parse error whose line number is not known yet.
+pub(super) struct LineError {
     column: Option<u32>,
-    quote: String,
-    what: String,
+    excerpt: String,
+    message: String,
 }
 
-impl Mistake {
-    pub(super) fn at(&self, line: u32) -> ReadError {
+impl LineError {
+    /// Converts the error to a `ReadError` on the given line.
+    pub(super) fn to_read_error(&self, line: u32) -> ReadError {
         ReadError {
             line,
             column: self.column,
-            quote: self.quote.clone(),
-            what: self.what.clone(),
+            excerpt: self.excerpt.clone(),
+            message: self.message.clone(),
         }
     }
 }
 
-/// Explains an error of the JSON parser.
-pub(super) fn malformed(text: &[u8], error: &Error) -> Box<Mistake> {
+/// Explains why the line `text` failed to parse as an event.
+pub(super) fn explain_line_error(text: &[u8], error: &Error) -> Box<LineError> {
     let text = text.trim_ascii();
-    if let Some(what) = other_format(text) {
-        return Box::new(Mistake {
+    if let Some(message) = file_format_hint(text) {
+        return Box::new(LineError {
             column: None,
-            quote: String::new(),
-            what: what.to_owned(),
+            excerpt: String::new(),
+            message: message.to_owned(),
         });
     }
-    let told = match without_place(&error.to_string()) {
+    let cause = match strip_location(&error.to_string()) {
         time if time.ends_with("expected u64") => {
             "`time` must be an integer number of nanoseconds, from 0 to 2^64 - 1".to_owned()
         }
-        told => told.to_owned(),
+        other => other.to_owned(),
     };
-    let what = if error.is_data() {
+    let message = if error.is_data() {
         format!(
-            "{told}. An event needs the fields `process` (a number or a name), `type` (invoke, \
+            "{cause}. An event needs the fields `process` (a number or a name), `type` (invoke, \
              ok, fail or info), `f` and `value`, and may have `key` and `time`."
         )
-    } else if let Some(cause) = cause(&String::from_utf8_lossy(text), &told) {
-        cause.to_owned()
+    } else if let Some(hint) = syntax_hint(&String::from_utf8_lossy(text), &cause) {
+        hint.to_owned()
     } else {
-        format!("Invalid JSON: {told}. Each line must contain one JSON object.")
+        format!("Invalid JSON: {cause}. Each line must contain one JSON object.")
     };
-    Box::new(Mistake {
+    Box::new(LineError {
         column: u32::try_from(error.column())
             .ok()
             .filter(|column| *column > 0),
-        quote: quoted(text),
-        what,
+        excerpt: format_excerpt(text),
+        message,
     })
 }
 
-/// Recognizes other formats by their first bytes, which are not worth quoting.
-fn other_format(text: &[u8]) -> Option<&'static str> {
-    let begins = |marks: &[&[u8]]| marks.iter().any(|mark| text.starts_with(mark));
-    if begins(&[&[0xff, 0xfe], &[0xfe, 0xff]]) {
+/// Recognizes UTF-16 and compressed files by their magic bytes, and returns a hint.
+fn file_format_hint(text: &[u8]) -> Option<&'static str> {
+    let starts_with_any =
+        |prefixes: &[&[u8]]| prefixes.iter().any(|prefix| text.starts_with(prefix));
+    if starts_with_any(&[&[0xff, 0xfe], &[0xfe, 0xff]]) {
         Some(
             "This file is UTF-16 (the default for `>` in PowerShell). Convert it to UTF-8 with \
              `iconv -f UTF-16 -t UTF-8 FILE`.",
         )
-    } else if begins(&[&[0x28, 0xb5, 0x2f, 0xfd]]) {
+    } else if starts_with_any(&[&[0x28, 0xb5, 0x2f, 0xfd]]) {
         Some("This file is compressed. Use `zstd -dc FILE | splitbrain check - --model MODEL`.")
-    } else if begins(&[&[0x1f, 0x8b]]) {
+    } else if starts_with_any(&[&[0x1f, 0x8b]]) {
         Some("This file is compressed. Use `gzip -dc FILE | splitbrain check - --model MODEL`.")
     } else {
         None
     }
 }
 
-/// Explains an error in a value that is valid JSON.
-pub(super) fn unread(text: &[u8], error: &Error) -> Box<Mistake> {
-    Box::new(Mistake {
-        // That is the column in the value, not in the line.
+/// Explains why a field value in the line `text` could not be interned, although its syntax is
+/// valid.
+pub(super) fn explain_value_error(text: &[u8], error: &Error) -> Box<LineError> {
+    Box::new(LineError {
+        // The parser's column is relative to the value, not to the line.
         column: None,
-        ..*malformed(text, error)
+        ..*explain_line_error(text, error)
     })
 }
 
-/// Recognizes common errors in JSON Lines.
-fn cause(text: &str, told: &str) -> Option<&'static str> {
-    if told == "recursion limit exceeded" {
+/// Returns a hint if the line shows a common JSON Lines error.
+fn syntax_hint(text: &str, parser_message: &str) -> Option<&'static str> {
+    if parser_message == "recursion limit exceeded" {
         return Some("Arrays and objects are nested more than 127 levels deep.");
     }
-    if told.contains("surrogate") {
+    if parser_message.contains("surrogate") {
         return Some(
             "An unpaired surrogate (such as `\\ud83d`) is allowed in a value, but not in `f` or \
              in a field name.",
         );
     }
-    let is_python = |sign: &str| text.contains(sign);
-    let signs = [
+    let is_python = |marker: &str| text.contains(marker);
+    let python_markers = [
         "{'", ":None", ": None", ":True", ": True", ":False", ": False",
     ];
-    if signs.into_iter().any(is_python) {
+    if python_markers.into_iter().any(is_python) {
         Some("This looks like a Python dictionary, not JSON. Print `json.dumps(event)` instead.")
     } else if text.starts_with('[') {
         Some(
             "This is a JSON array, but each line must contain one JSON object. Convert the file \
              with `jq -c '.[]' FILE`.",
         )
-    } else if told == "trailing comma" {
+    } else if parser_message == "trailing comma" {
         Some("Remove the trailing comma before the closing brace.")
     } else if text.ends_with("},") {
         Some(
@@ -122,19 +125,19 @@ fn cause(text: &str, told: &str) -> Option<&'static str> {
     }
 }
 
-/// The parser's message without its line number.
-fn without_place(message: &str) -> &str {
+/// Removes the line and column from a `serde_json` error message.
+fn strip_location(message: &str) -> &str {
     message.split(" at line ").next().unwrap_or(message)
 }
 
-/// The beginning of a line, safe for a terminal.
-pub(super) fn quoted(text: &[u8]) -> String {
-    const SHOWN: usize = 120;
-    // A character has four bytes at most.
-    let text = String::from_utf8_lossy(&text[..text.len().min(4 * (SHOWN + 1))]);
-    // Control characters could change the terminal.
+/// Returns up to 120 characters of `text` for an error message, with control characters replaced.
+pub(super) fn format_excerpt(text: &[u8]) -> String {
+    const MAX_CHARS: usize = 120;
+    // A UTF-8 character is at most four bytes long.
+    let text = String::from_utf8_lossy(&text[..text.len().min(4 * (MAX_CHARS + 1))]);
+    // Control characters could inject terminal escape sequences.
     let text = text.replace(|c: char| c.is_control() && c != '\t', "\u{fffd}");
-    match text.char_indices().nth(SHOWN) {
+    match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text,
     }
@@ -144,9 +147,9 @@ pub(super) fn quoted(text: &[u8]) -> String {
 mod tests {
     use crate::recorded::read;
 
-    fn error(text: impl AsRef<[u8]>) -> String {
-        let (_, error) = read(text.as_ref()).expect("bytes can be read");
-        error.expect("a mistake").to_string()
+    fn error_message(text: impl AsRef<[u8]>) -> String {
+        let (_, error) = read(text.as_ref()).expect("reading from a slice cannot fail");
+        error.expect("the input is invalid").to_string()
     }
 
     #[test]
@@ -189,8 +192,8 @@ mod tests {
             ),
         ];
         for (text, expected) in cases {
-            let told = error(&text);
-            assert!(told.starts_with(expected), "{text}: {told}");
+            let message = error_message(&text);
+            assert!(message.starts_with(expected), "{text}: {message}");
         }
     }
 
@@ -198,28 +201,31 @@ mod tests {
     fn invalid_times_are_explained() {
         for time in ["-1", "1.5", "9223372036854775808000000000", "\"now\""] {
             let line = r#"{"process":0,"type":"invoke","f":"read","time":TIME}"#;
-            let told = error(line.replace("TIME", time));
-            assert!(told.contains(": `time` must be an integer"), "{told}");
+            let message = error_message(line.replace("TIME", time));
+            assert!(message.contains(": `time` must be an integer"), "{message}");
         }
     }
 
     #[test]
     fn compressed_files_are_explained() {
-        for (begin, told) in [
+        for (prefix, expected) in [
             (&b"\x28\xb5\x2f\xfd\x04\x00\n"[..], "zstd -dc FILE"),
             (b"\x1f\x8b\x08\x00\n{\"", "gzip -dc FILE"),
         ] {
-            let error = error(begin);
-            assert!(error.contains(told) && error.is_ascii(), "{error}");
+            let error = error_message(prefix);
+            assert!(error.contains(expected) && error.is_ascii(), "{error}");
         }
     }
 
     #[test]
-    fn utf_16_is_explained_without_a_quote() {
+    fn utf_16_is_explained_without_excerpt() {
         let text = "\u{feff}{\"process\":0}\n".encode_utf16();
         let bytes: Vec<u8> = text.flat_map(u16::to_le_bytes).collect();
-        let told = error(bytes);
-        assert!(told.starts_with("line 1: This file is UTF-16"), "{told}");
-        assert!(!told.contains('\0'), "{told:?}");
+        let message = error_message(bytes);
+        assert!(
+            message.starts_with("line 1: This file is UTF-16"),
+            "{message}"
+        );
+        assert!(!message.contains('\0'), "{message:?}");
     }
 }

@@ -1,12 +1,13 @@
-//! Recorded histories: parsed, with invocations and completions paired, and validated.
+//! Parses and validates histories, and pairs invocations with their completions.
 //!
 //! ```text
 //! bytes ──► json_lines, edn, notation ──► Event ──► HistoryBuilder ──► History
 //! ```
 //!
-//! Checked: a process has at most one pending operation; a completion has the function of its
-//! invocation. Assumed: events are in the order of real time. An invocation without a completion is
-//! indeterminate. Events of the nemesis are not paired; they record when faults were active.
+//! Validation checks that a process has at most one pending operation, and that a completion has
+//! the same function as its invocation. Events are assumed to be in real-time order. An invocation
+//! without a completion is indeterminate. Nemesis events are not paired and only record when faults
+//! were active.
 
 mod edn;
 mod edn_forms;
@@ -27,104 +28,112 @@ mod reader;
 mod tuples;
 mod value;
 
-pub use edn_forms::{EdnForms, read_edn};
-pub use faults::Faults;
-pub use history_builder::{Event, HistoryBuilder, Problem};
-pub use json_lines::{JsonLines, read_json_lines};
-pub(crate) use keys::{Keys, Sorted};
-pub use notation::read_notation;
+pub use edn_forms::{EdnReader, read_edn};
+pub use faults::FaultIntervals;
+pub use history_builder::{Event, EventError, HistoryBuilder};
+pub use json_lines::{JsonLinesReader, read_json_lines};
+pub(crate) use keys::{KeyGroups, KeyIndex};
+pub use notation::read_diagram;
 pub use origin::Origin;
 pub(crate) use origin::Replicas;
-pub use reader::{Reader, read};
-pub use tuples::NoPair;
-pub use value::{Val, Values};
+pub use reader::{HistoryReader, read};
+pub use tuples::NotAPairError;
+pub use value::{Val, ValueTable};
 
 use crate::EventKind;
 use crate::timed::NEVER;
 
-/// Maximum length in bytes of a line or a form.
-const LONGEST_BYTES: usize = 1 << 28;
+/// The maximum size of one event: a JSON line or an EDN form.
+const MAX_EVENT_BYTES: usize = 1 << 28;
 
-/// A history: the recorded operations, in the order of their invocations.
+/// A sequence of recorded operations, in invocation order.
 #[derive(Debug, Clone, Default)]
 pub struct History {
-    pub(crate) ops: Vec<Recorded>,
-    /// The operations of each key. Must agree with `ops`.
-    pub(crate) keys: Keys,
-    pub(crate) open: Open,
+    pub(crate) ops: Vec<Op>,
+    /// An index of the operations by key. Must be kept in sync with `ops`.
+    pub(crate) keys: KeyIndex,
+    pub(crate) pending: PendingCount,
     /// The interned values.
-    pub values: Values,
-    /// The names of functions.
+    pub values: ValueTable,
+    /// The distinct function names.
     pub functions: Vec<Box<str>>,
-    /// The names of the processes.
+    /// The distinct process names.
     pub processes: Vec<Val>,
-    /// When faults were active.
-    pub faults: Faults,
-    /// By operation, as far as recorded: shorter than the operations, or empty.
+    /// The intervals in which faults were active.
+    pub faults: FaultIntervals,
+    /// The origin of each operation. Trailing default origins may be omitted, so this can be
+    /// shorter than `ops`.
     pub(crate) origins: Vec<Origin>,
 }
 
-/// Number of pending operations, updated with each event.
+/// The current and peak number of pending operations.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Open {
-    /// Number now, including indeterminate operations.
-    pub(crate) now: usize,
-    /// Maximum so far.
-    pub(crate) most: usize,
+pub(crate) struct PendingCount {
+    /// The current number, including indeterminate operations.
+    pub(crate) current: usize,
+    /// The highest number reached.
+    pub(crate) peak: usize,
 }
 
-impl Open {
-    /// At the end of these operations.
-    fn of(ops: &[Recorded]) -> Self {
+impl PendingCount {
+    /// Computes the counts after all events of `ops`.
+    fn from_ops(ops: &[Op]) -> Self {
         let calls = ops.iter().map(|op| (op.call, true));
         let returns = ops.iter().map(|op| (op.ret, false));
         let mut events: Vec<(u32, bool)> = calls.chain(returns).collect();
         events.retain(|(position, _)| *position != NEVER);
         events.sort_unstable();
-        let mut open = Self::default();
-        events.iter().for_each(|(_, begins)| open.change(*begins));
-        open
+        let mut pending = Self::default();
+        events
+            .iter()
+            .for_each(|(_, is_invocation)| pending.record(*is_invocation));
+        pending
     }
 
-    /// Counts an invocation or a completion.
-    pub(crate) fn change(&mut self, begins: bool) {
-        if begins {
-            self.now += 1;
-            self.most = self.most.max(self.now);
+    /// Records an invocation or a completion.
+    pub(crate) fn record(&mut self, is_invocation: bool) {
+        if is_invocation {
+            self.current += 1;
+            self.peak = self.peak.max(self.current);
         } else {
-            self.now -= 1;
+            self.current -= 1;
         }
     }
 }
 
 impl History {
-    /// The operations, in the order of their invocations.
+    /// Returns the operations in invocation order.
     #[must_use]
-    pub fn ops(&self) -> &[Recorded] {
+    pub fn ops(&self) -> &[Op] {
         &self.ops
     }
 
-    /// The prefix of the history before this line. Its pending operations are indeterminate.
+    /// Returns the prefix of the history that ends just before `line`. Operations that are pending
+    /// at that point become indeterminate.
     #[must_use]
-    pub fn before(&self, line: u32) -> Self {
-        let began = |number: &u32| self.ops[*number as usize].call_line < line;
-        let mut before = self.only((0..self.ops.len() as u32).filter(began));
-        for op in &mut before.ops {
+    pub fn prefix(&self, line: u32) -> Self {
+        let is_invoked = |number: &u32| self.ops[*number as usize].call_line < line;
+        let mut prefix = self.subhistory((0..self.ops.len() as u32).filter(is_invoked));
+        for op in &mut prefix.ops {
             if op.ret_line >= line {
-                op.answer = Val::NULL;
-                op.end = EventKind::Info;
+                op.response = Val::NULL;
+                op.outcome = EventKind::Info;
                 op.ret = NEVER;
                 op.ret_line = 0;
             }
         }
-        before.open = Open::of(&before.ops);
-        before
+        prefix.pending = PendingCount::from_ops(&prefix.ops);
+        prefix
     }
 
-    /// A history of some of these operations, by their numbers, in this order.
+    /// Returns a history that contains only the operations at `indices`, in that order.
+    ///
+    /// # Panics
+    ///
+    /// Panics if an index is out of bounds.
     #[must_use]
-    pub fn only(&self, numbers: impl IntoIterator<Item = u32>) -> Self {
-        let numbers: Vec<u32> = numbers.into_iter().collect();
+    pub fn subhistory(&self, indices: impl IntoIterator<Item = u32>) -> Self {
+        let indices: Vec<u32> = indices.into_iter().collect();
         let mut part = Self {
             values: self.values.clone(),
             functions: self.functions.clone(),
@@ -132,30 +141,31 @@ impl History {
             faults: self.faults.clone(),
             ..Self::default()
         };
-        part.select(self, &numbers);
+        part.copy_ops_from(self, &indices);
         part
     }
 
-    /// Replaces the operations of a part by others of the whole history; values are not copied.
-    pub(crate) fn select(&mut self, whole: &Self, numbers: &[u32]) {
-        self.ops = numbers.iter().map(|n| whole.ops[*n as usize]).collect();
-        self.origins = numbers.iter().map(|n| whole.origin(*n)).collect();
-        self.keys = Keys::of(self.ops.iter().map(|op| op.key));
-        self.open = Open::of(&self.ops);
+    /// Replaces the operations with those of `source` at `indices`. The interned values are not
+    /// copied, so `self` must already be a subhistory of `source`.
+    pub(crate) fn copy_ops_from(&mut self, source: &Self, indices: &[u32]) {
+        self.ops = indices.iter().map(|n| source.ops[*n as usize]).collect();
+        self.origins = indices.iter().map(|n| source.origin(*n)).collect();
+        self.keys = KeyIndex::from_keys(self.ops.iter().map(|op| op.key));
+        self.pending = PendingCount::from_ops(&self.ops);
     }
 }
 
-/// A recorded operation.
-// In this order, so that fields that are used together are adjacent.
+/// A recorded operation: an invocation paired with its completion, if any.
+// `repr(C)` keeps fields that are accessed together adjacent in memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(C)]
-pub struct Recorded {
+pub struct Op {
     /// The key of the object, or null.
     pub key: Val,
-    /// The argument.
+    /// The value of the invocation.
     pub argument: Val,
-    /// The answer, or null.
-    pub answer: Val,
+    /// The value of the completion, or null if the operation is indeterminate.
+    pub response: Val,
     /// The position of its invocation among all events.
     pub call: u32,
     /// The position of its completion, or [`NEVER`].
@@ -165,31 +175,31 @@ pub struct Recorded {
     /// The function: an index into [`History::functions`].
     pub function: u16,
     /// The type of completion: `Ok`, `Fail` or `Info`.
-    pub end: EventKind,
-    /// The function, if it is a common one.
-    pub(crate) common: CommonFunction,
-    /// The line of its invocation.
+    pub outcome: EventKind,
+    /// The pre-parsed function name, which avoids string comparisons.
+    pub(crate) common_function: CommonFunction,
+    /// The 1-based input line of the invocation.
     pub call_line: u32,
-    /// The line of its completion, or 0.
+    /// The 1-based input line of the completion, or 0 if there is none.
     pub ret_line: u32,
-    /// Time of the invocation, or 0.
+    /// The invocation time in nanoseconds, or 0 if it was not recorded.
     pub call_ns: u64,
-    /// Time of the completion, if recorded, or else of the invocation.
+    /// The completion time in nanoseconds, or the invocation time if it was not recorded.
     pub ret_ns: u64,
 }
 
-/// Common functions. Their names are parsed once, and not for every operation.
+/// A frequently used function name, parsed once per history instead of once per operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CommonFunction {
     Read,
     Write,
     Cas,
-    /// Another one, identified by its name.
+    /// Any other function. Callers must compare its name.
     Other,
 }
 
 impl CommonFunction {
-    fn of(function: &str) -> Self {
+    fn from_name(function: &str) -> Self {
         match function {
             "read" | "r" => Self::Read,
             "write" | "w" => Self::Write,
@@ -199,25 +209,26 @@ impl CommonFunction {
     }
 }
 
-impl Recorded {
-    /// Whether it is indeterminate.
+impl Op {
+    /// Returns whether the outcome is unknown, because the operation completed with `info` or never
+    /// completed.
     #[must_use]
     pub fn is_indeterminate(&self) -> bool {
         self.ret == NEVER
     }
 }
 
-/// An error that ended the reading of a history.
+/// A syntax or validation error in a history file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadError {
-    /// The line, from 1.
+    /// The 1-based line number.
     pub line: u32,
-    /// The column, from 1, where that is known.
+    /// The 1-based column, if known.
     pub column: Option<u32>,
-    /// The text there, truncated if it is long.
-    pub quote: String,
-    /// What is wrong with it.
-    pub what: String,
+    /// The offending input, truncated if it is long. May be empty.
+    pub excerpt: String,
+    /// A description of the error.
+    pub message: String,
 }
 
 impl std::fmt::Display for ReadError {
@@ -226,9 +237,9 @@ impl std::fmt::Display for ReadError {
         if let Some(column) = self.column {
             write!(f, ", column {column}")?;
         }
-        write!(f, ": {}", self.what)?;
-        if !self.quote.is_empty() {
-            write!(f, " Input: `{}`.", self.quote)?;
+        write!(f, ": {}", self.message)?;
+        if !self.excerpt.is_empty() {
+            write!(f, " Input: `{}`.", self.excerpt)?;
         }
         Ok(())
     }
@@ -236,5 +247,6 @@ impl std::fmt::Display for ReadError {
 
 impl std::error::Error for ReadError {}
 
-/// The history, and the error that ended it, if there was one. Events before the error are kept.
-pub type Read = (History, Option<ReadError>);
+/// A parsed history and the error that stopped parsing, if any. The history contains all events
+/// before the error.
+pub type ParsedHistory = (History, Option<ReadError>);

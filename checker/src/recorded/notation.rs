@@ -1,34 +1,38 @@
-//! Histories drawn as diagrams, for tests and documents.
+//! Parses histories drawn as ASCII diagrams, for tests and documentation.
 //!
-//! A line for each process, time from left to right, `|` at each invocation and completion:
+//! Each line is a process, and time runs from left to right. A `|` marks an invocation or a
+//! completion:
 //!
 //! ```text
 //! 0: |-- write 1 --|      |-- read 2 --|
 //! 1:       |-- write 2 --...
 //! ```
 //!
-//! `...` instead of the last `|` marks an indeterminate operation, `x` a failed one.
+//! An operation that ends in `...` is indeterminate, and one that ends in `-x` failed.
 
-use super::mistake::quoted;
-use super::{Event, HistoryBuilder, Origin, Read, ReadError, Val};
+use super::mistake::format_excerpt;
+use super::{Event, HistoryBuilder, Origin, ParsedHistory, ReadError, Val};
 use crate::EventKind;
 
-/// Reads a history that is drawn as a diagram. A read is followed by its answer, any other function
-/// by its argument, and by `= ` and the answer if that is another value: `contains 5 = true`.
+/// Parses a history from an ASCII diagram.
+///
+/// `read` is followed by its response. Any other function is followed by its argument, and then by
+/// `=` and the response if the two differ: `contains 5 = true`.
 #[must_use]
-pub fn read_notation(text: &str) -> Read {
+pub fn read_diagram(text: &str) -> ParsedHistory {
     let mut builder = HistoryBuilder::default();
     let mut marks = Vec::new();
     for (number, line) in (1..).zip(text.lines()) {
         if line.trim().is_empty() {
             continue;
         }
-        match marks_of(number, line) {
+        match parse_marks(number, line) {
             Ok(found) => marks.extend(found),
             Err(error) => return (builder.finish(), Some(error)),
         }
     }
-    // In one column invocations come before completions.
+    // Within a column, invocations come before completions, so operations that touch are
+    // concurrent.
     marks.sort_by_key(|mark| (mark.column, mark.kind != EventKind::Invoke));
     for mark in marks {
         if let Err(error) = mark.add_to(&mut builder) {
@@ -50,25 +54,25 @@ struct Mark<'a> {
 
 impl Mark<'_> {
     fn add_to(&self, builder: &mut HistoryBuilder) -> Result<(), ReadError> {
-        let error = |what: String| ReadError {
+        let error = |message: String| ReadError {
             line: self.line,
             column: Some(self.column as u32 + 1),
-            quote: format!("{} {}", self.function, self.value),
-            what,
+            excerpt: format!("{} {}", self.function, self.value),
+            message,
         };
-        let mut number = |text: &str| match text.trim() {
+        let mut intern = |text: &str| match text.trim() {
             "" => Ok(Val::NULL),
             text => {
                 let value = serde_json::from_str(text).map_err(|e| error(format!("{e}.")))?;
-                Ok(builder.values().number(&value))
+                Ok(builder.values_mut().intern(&value))
             }
         };
-        let (asked, answered) = match self.value.split_once('=') {
-            Some((asked, answered)) => (number(asked)?, number(answered)?),
-            None if self.function == "read" => (Val::NULL, number(self.value)?),
-            None => [number(self.value)?; 2].into(),
+        let (argument, response) = match self.value.split_once('=') {
+            Some((argument, response)) => (intern(argument)?, intern(response)?),
+            None if self.function == "read" => (Val::NULL, intern(self.value)?),
+            None => [intern(self.value)?; 2].into(),
         };
-        let process = builder.values().number(&self.process.into());
+        let process = builder.values_mut().intern(&self.process.into());
         let event = Event {
             line: self.line,
             process,
@@ -76,43 +80,43 @@ impl Mark<'_> {
             function: self.function,
             key: Val::NULL,
             value: if self.kind == EventKind::Invoke {
-                asked
+                argument
             } else {
-                answered
+                response
             },
             time_ns: None,
             origin: Origin::default(),
         };
         builder
-            .take(&event)
-            .map_err(|problem| error(problem.to_string()))
+            .push(&event)
+            .map_err(|cause| error(cause.to_string()))
     }
 }
 
-fn marks_of(number: u32, line: &str) -> Result<Vec<Mark<'_>>, ReadError> {
-    let wrong = |column: usize, what: &str| ReadError {
-        line: number,
+fn parse_marks(line_number: u32, line: &str) -> Result<Vec<Mark<'_>>, ReadError> {
+    let error_at = |column: usize, message: &str| ReadError {
+        line: line_number,
         column: Some(column as u32 + 1),
-        quote: quoted(line.as_bytes()),
-        what: what.to_owned(),
+        excerpt: format_excerpt(line.as_bytes()),
+        message: message.to_owned(),
     };
     let (process, rest) = line
         .split_once(':')
-        .ok_or_else(|| wrong(0, "Expected `process: operations`."))?;
+        .ok_or_else(|| error_at(0, "Expected `process: operations`."))?;
     let process = process.trim().parse();
-    let process = process.map_err(|_| wrong(0, "The process must be a number."))?;
+    let process = process.map_err(|_| error_at(0, "The process must be a number."))?;
     let mut marks = Vec::new();
     let mut at = line.len() - rest.len();
-    while let Some(begin) = line[at..].find('|').map(|found| at + found) {
-        let body = &line[begin + 1..];
+    while let Some(start) = line[at..].find('|').map(|found| at + found) {
+        let body = &line[start + 1..];
         let end = ["|", "...", "x"].iter().filter_map(|mark| {
-            let ended = if *mark == "x" { "-x" } else { mark };
-            let found = body.find(ended)? + ended.len() - mark.len();
+            let terminator = if *mark == "x" { "-x" } else { mark };
+            let found = body.find(terminator)? + terminator.len() - mark.len();
             Some((found, *mark))
         });
         let (length, mark) = end
             .min()
-            .ok_or_else(|| wrong(begin, "This operation must end with `|`, `...` or `-x`."))?;
+            .ok_or_else(|| error_at(start, "This operation must end with `|`, `...` or `-x`."))?;
         let words = body[..length].trim_matches(['-', ' ']);
         let (function, value) = words.split_once(' ').unwrap_or((words, ""));
         let kind = match mark {
@@ -120,10 +124,10 @@ fn marks_of(number: u32, line: &str) -> Result<Vec<Mark<'_>>, ReadError> {
             "x" => EventKind::Fail,
             _ => EventKind::Info,
         };
-        let end = begin + 1 + length;
-        for (column, kind) in [(begin, EventKind::Invoke), (end, kind)] {
+        let end = start + 1 + length;
+        for (column, kind) in [(start, EventKind::Invoke), (end, kind)] {
             marks.push(Mark {
-                line: number,
+                line: line_number,
                 column,
                 process,
                 kind,
@@ -141,8 +145,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_diagram_is_a_history() {
-        let (history, error) = read_notation(
+    fn parses_diagram() {
+        let (history, error) = read_diagram(
             "
             0: |-- write 1 --|      |-- read 2 --|
             1:      |-- write 2 --...   |- cas [1,2] -x
@@ -150,17 +154,17 @@ mod tests {
         );
         // The process continues after an indeterminate operation.
         assert!(error.is_none(), "{error:?}");
-        let shown: Vec<_> = history
+        let actual: Vec<_> = history
             .ops
             .iter()
             .map(|op| {
                 let function = &history.functions[usize::from(op.function)];
-                let value = history.values.show(op.argument);
-                (op.process, &**function, value, op.end)
+                let value = history.values.display(op.argument);
+                (op.process, &**function, value, op.outcome)
             })
             .collect();
         assert_eq!(
-            shown,
+            actual,
             [
                 (0, "write", "1".to_owned(), EventKind::Ok),
                 (1, "write", "2".to_owned(), EventKind::Info),
@@ -168,13 +172,13 @@ mod tests {
                 (1, "cas", "[1,2]".to_owned(), EventKind::Fail),
             ]
         );
-        assert_eq!(history.values.show(history.ops[2].answer), "2");
+        assert_eq!(history.values.display(history.ops[2].response), "2");
         assert!(history.ops[0].ret > history.ops[1].call);
     }
 
     #[test]
-    fn operations_that_touch_overlap() {
-        let (history, _) = read_notation(
+    fn touching_operations_are_concurrent() {
+        let (history, _) = read_diagram(
             "
             0: |- write 1 -|
             1:             |- read 1 -|
@@ -184,8 +188,13 @@ mod tests {
     }
 
     #[test]
-    fn errors_in_a_diagram_have_a_place() {
-        let error = |text: &str| read_notation(text).1.expect("a mistake").to_string();
+    fn errors_report_location() {
+        let error = |text: &str| {
+            read_diagram(text)
+                .1
+                .expect("the diagram is invalid")
+                .to_string()
+        };
         assert!(error("write 1").contains("Expected `process: operations`."));
         assert!(error("a: |-- read --|").contains("The process must be a number."));
         assert!(error("0: |-- read").contains("line 1, column 4: This operation must end with"));

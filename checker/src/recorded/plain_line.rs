@@ -1,62 +1,64 @@
-//! A fast parser for lines in their usual form. It takes a third of the time of a library, which
-//! supports all of JSON.
+//! A fast parser for the common form of JSON event lines. It takes about a third of the time of
+//! `serde_json`.
 //!
-//! Everything else is left to the library: texts with escapes, numbers that are no small integers,
-//! lists, more than one blank, errors. Both parse a plain line to the same event.
+//! Anything else falls back to `serde_json`: string escapes, numbers other than small integers,
+//! arrays, extra whitespace and errors. Both parsers produce the same event for any line that this
+//! one accepts.
 
 use std::borrow::Cow;
 
 use super::Val;
-use super::json_line::{Datum, Line};
+use super::json_line::{FieldValue, JsonEvent};
 use crate::EventKind;
 
-/// Maximum number of digits that certainly fit into a [`Val`].
-const DIGITS: usize = 18;
+/// The largest number of decimal digits that always fits in a [`Val`].
+const MAX_DIGITS: usize = 18;
 
-/// Parses the event in a line, if all of it is plain.
-pub(super) fn plain_line(text: &str) -> Option<Line<'_>> {
-    let mut rest = Rest(text);
+/// Parses an event, or returns `None` if the line needs the general JSON parser.
+pub(super) fn parse_line_fast(text: &str) -> Option<JsonEvent<'_>> {
+    let mut cursor = Cursor(text);
     let (mut process, mut kind, mut f, mut time) = (None, None, None, None);
     let (mut key, mut value) = (None, None);
     let (mut node, mut is_final) = (None, None);
-    rest.expect("{")?;
+    cursor.expect("{")?;
     loop {
-        // A repeated field is an error, which the library reports.
-        let is_first = if rest.is_field("\"process\":") {
-            process.replace(rest.integer()?).is_none()
-        } else if rest.is_field("\"type\":") {
-            kind.replace(rest.kind()?).is_none()
-        } else if rest.is_field("\"f\":") {
-            f.replace(rest.text()?).is_none()
-        } else if rest.is_field("\"key\":") {
-            key.replace(rest.datum()?).is_none()
-        } else if rest.is_field("\"value\":") {
-            value.replace(rest.datum()?).is_none()
-        } else if rest.is_field("\"time\":") {
-            time.replace(u64::try_from(rest.integer()?).ok()?).is_none()
-        } else if rest.is_field("\"node\":") {
-            node.replace(rest.datum()?).is_none()
-        } else if rest.is_field("\"final\":") {
-            is_final.replace(rest.expect("true")?).is_none()
+        // A duplicate field is an error. Fall back so that `serde_json` reports it.
+        let is_first = if cursor.eat_field_name("\"process\":") {
+            process.replace(cursor.parse_integer()?).is_none()
+        } else if cursor.eat_field_name("\"type\":") {
+            kind.replace(cursor.parse_kind()?).is_none()
+        } else if cursor.eat_field_name("\"f\":") {
+            f.replace(cursor.parse_string()?).is_none()
+        } else if cursor.eat_field_name("\"key\":") {
+            key.replace(cursor.parse_value()?).is_none()
+        } else if cursor.eat_field_name("\"value\":") {
+            value.replace(cursor.parse_value()?).is_none()
+        } else if cursor.eat_field_name("\"time\":") {
+            time.replace(u64::try_from(cursor.parse_integer()?).ok()?)
+                .is_none()
+        } else if cursor.eat_field_name("\"node\":") {
+            node.replace(cursor.parse_value()?).is_none()
+        } else if cursor.eat_field_name("\"final\":") {
+            is_final.replace(cursor.expect("true")?).is_none()
         } else {
-            rest.text()?;
-            rest.expect(":")?;
-            rest.take(" ");
-            rest.datum()?;
+            cursor.parse_string()?;
+            cursor.expect(":")?;
+            cursor.eat(" ");
+            cursor.parse_value()?;
             true
         };
         if !is_first {
             return None;
         }
-        if !rest.take(",") {
+        if !cursor.eat(",") {
             break;
         }
-        rest.take(" ");
+        cursor.eat(" ");
     }
-    rest.expect("}")?;
-    let null = Datum::Known(Val::NULL);
-    rest.0.is_empty().then_some(Line {
-        process: Datum::Known(Val::small(process?)?),
+    cursor.expect("}")?;
+    let null = FieldValue::Inline(Val::NULL);
+    cursor.0.is_empty().then_some(JsonEvent {
+        process: FieldValue::Inline(Val::from_integer(process?)?),
         kind: kind?,
         f: Cow::Borrowed(f?),
         key: key.unwrap_or(null),
@@ -67,36 +69,36 @@ pub(super) fn plain_line(text: &str) -> Option<Line<'_>> {
     })
 }
 
-/// The unparsed rest of a line.
-struct Rest<'a>(&'a str);
+/// The unparsed remainder of a line.
+struct Cursor<'a>(&'a str);
 
-// Inlined, because a call for each token would be slow.
-impl<'a> Rest<'a> {
-    /// Skips this text if it comes next. Returns whether it did.
+// The methods are inlined because a function call per token would be slow.
+impl<'a> Cursor<'a> {
+    /// Consumes `token` if the input starts with it. Returns whether it did.
     #[inline(always)]
-    fn take(&mut self, next: &str) -> bool {
-        let rest = self.0.strip_prefix(next);
+    fn eat(&mut self, token: &str) -> bool {
+        let rest = self.0.strip_prefix(token);
         self.0 = rest.unwrap_or(self.0);
         rest.is_some()
     }
 
     #[inline(always)]
-    fn expect(&mut self, next: &str) -> Option<()> {
-        self.take(next).then_some(())
+    fn expect(&mut self, token: &str) -> Option<()> {
+        self.eat(token).then_some(())
     }
 
     #[inline(always)]
-    fn is_field(&mut self, name: &str) -> bool {
-        let is = self.take(name);
-        if is {
-            self.take(" ");
+    fn eat_field_name(&mut self, name: &str) -> bool {
+        let is_match = self.eat(name);
+        if is_match {
+            self.eat(" ");
         }
-        is
+        is_match
     }
 
     #[inline(always)]
-    fn integer(&mut self) -> Option<i64> {
-        let is_negative = self.take("-");
+    fn parse_integer(&mut self) -> Option<i64> {
+        let is_negative = self.eat("-");
         let (mut integer, mut digits) = (0_i64, 0);
         for byte in self.0.bytes().take_while(u8::is_ascii_digit) {
             integer = integer
@@ -104,18 +106,18 @@ impl<'a> Rest<'a> {
                 .wrapping_add(i64::from(byte - b'0'));
             digits += 1;
         }
-        let is_plain = match digits {
+        let is_supported = match digits {
             1 => !(is_negative && integer == 0),
-            2..=DIGITS => !self.0.starts_with('0'),
+            2..=MAX_DIGITS => !self.0.starts_with('0'),
             _ => false,
         };
         self.0 = self.0.get(digits..)?;
-        is_plain.then_some(if is_negative { -integer } else { integer })
+        is_supported.then_some(if is_negative { -integer } else { integer })
     }
 
-    /// A text between quotes, without escapes.
+    /// Parses a string without escapes and returns its contents.
     #[inline(always)]
-    fn text(&mut self) -> Option<&'a str> {
+    fn parse_string(&mut self) -> Option<&'a str> {
         self.expect("\"")?;
         let mut bytes = self.0.bytes();
         let end = bytes.position(|byte| matches!(byte, b'"' | b'\\' | 0..b' '))?;
@@ -125,7 +127,7 @@ impl<'a> Rest<'a> {
     }
 
     #[inline(always)]
-    fn kind(&mut self) -> Option<EventKind> {
+    fn parse_kind(&mut self) -> Option<EventKind> {
         let kinds = [
             ("\"invoke\"", EventKind::Invoke),
             ("\"ok\"", EventKind::Ok),
@@ -133,20 +135,22 @@ impl<'a> Rest<'a> {
             ("\"fail\"", EventKind::Fail),
         ];
         let mut kinds = kinds.into_iter();
-        kinds.find_map(|(word, kind)| self.take(word).then_some(kind))
+        kinds.find_map(|(token, kind)| self.eat(token).then_some(kind))
     }
 
     #[inline(always)]
-    fn datum(&mut self) -> Option<Datum<'a>> {
-        if self.take("null") {
-            return Some(Datum::Known(Val::NULL));
+    fn parse_value(&mut self) -> Option<FieldValue<'a>> {
+        if self.eat("null") {
+            return Some(FieldValue::Inline(Val::NULL));
         }
         if self.0.starts_with('"') {
             let from = self.0;
-            let length = self.text()?.len() + 2;
-            return from.get(..length).map(Datum::Json);
+            let length = self.parse_string()?.len() + 2;
+            return from.get(..length).map(FieldValue::Json);
         }
-        self.integer().and_then(Val::small).map(Datum::Known)
+        self.parse_integer()
+            .and_then(Val::from_integer)
+            .map(FieldValue::Inline)
     }
 }
 
@@ -154,17 +158,20 @@ impl<'a> Rest<'a> {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::Values;
-    use super::super::json_line::any_line;
+    use super::super::ValueTable;
+    use super::super::json_line::parse_line;
     use super::*;
 
-    /// The content of a line, with interned values.
-    fn content(line: &Line<'_>, values: &mut Values) -> impl PartialEq + std::fmt::Debug + use<> {
-        let mut number = |datum| match datum {
-            Datum::Known(value) => value,
-            Datum::Json(json) => values.json(json).expect("JSON"),
+    /// Returns the fields of an event in a comparable form, with interned values.
+    fn comparable_fields(
+        line: &JsonEvent<'_>,
+        values: &mut ValueTable,
+    ) -> impl PartialEq + std::fmt::Debug + use<> {
+        let mut intern = |datum| match datum {
+            FieldValue::Inline(value) => value,
+            FieldValue::Json(json) => values.intern_json(json).expect("the field is valid JSON"),
         };
-        let (process, key, value) = (number(line.process), number(line.key), number(line.value));
+        let (process, key, value) = (intern(line.process), intern(line.key), intern(line.value));
         (
             process,
             line.kind,
@@ -175,39 +182,40 @@ mod tests {
         )
     }
 
-    /// Whether a line is plain. If so, the library parses it to the same event.
-    fn is_plain(line: &str) -> bool {
-        let Some(plain) = plain_line(line) else {
+    /// Returns whether the fast parser accepts `line`. If it does, asserts that `serde_json`
+    /// produces the same event.
+    fn fast_parser_accepts(line: &str) -> bool {
+        let Some(fast) = parse_line_fast(line) else {
             return false;
         };
-        let any = any_line(line.as_bytes(), Some(line));
-        let any = any.unwrap_or_else(|error| panic!("{line}: {error}"));
-        let mut values = Values::default();
+        let general = parse_line(line.as_bytes(), Some(line));
+        let general = general.unwrap_or_else(|error| panic!("{line}: {error}"));
+        let mut values = ValueTable::default();
         assert_eq!(
-            content(&plain, &mut values),
-            content(&any, &mut values),
+            comparable_fields(&fast, &mut values),
+            comparable_fields(&general, &mut values),
             "{line}"
         );
         true
     }
 
     #[test]
-    fn usual_lines_are_plain() {
+    fn accepts_typical_lines() {
         for line in [
             r#"{"index":0,"time":1250000,"process":0,"type":"invoke","f":"write","key":"x","value":3}"#,
             r#"{"process": 12, "type": "ok", "f": "read", "value": null, "node": "n1"}"#,
             r#"{"type":"info","f":"enqueue","value":-7,"process":999999999999999999}"#,
             r#"{"type":"fail","f":"add","value":"é","key":10,"process":-1}"#,
         ] {
-            assert!(is_plain(line), "{line}");
+            assert!(fast_parser_accepts(line), "{line}");
         }
     }
 
     #[test]
-    fn lines_that_the_library_reads_otherwise_are_not_plain() {
+    fn falls_back_on_unusual_lines() {
         const LINE: &str = r#"{"process":3,"type":"ok","f":"read","key":1,"value":2,"time":5}"#;
-        assert!(is_plain(LINE));
-        for (this, that) in [
+        assert!(fast_parser_accepts(LINE));
+        for (from, to) in [
             ("\"process\":3", "\"process\":3,\"process\":3"),
             ("\"type\":\"ok\"", "\"type\":\"ok\",\"type\":\"ok\""),
             ("\"f\":\"read\"", "\"f\":\"read\",\"f\":\"read\""),
@@ -232,12 +240,12 @@ mod tests {
             ("}", "}}"),
             ("}", ""),
         ] {
-            let line = LINE.replace(this, that);
-            assert!(line != LINE && !is_plain(&line), "{line}");
+            let line = LINE.replace(from, to);
+            assert!(line != LINE && !fast_parser_accepts(&line), "{line}");
         }
     }
 
-    fn value() -> impl Strategy<Value = String> {
+    fn arb_value() -> impl Strategy<Value = String> {
         let usual = prop::sample::select(vec![
             "null",
             "true",
@@ -269,7 +277,7 @@ mod tests {
         ]
     }
 
-    fn line() -> impl Strategy<Value = String> {
+    fn arb_line() -> impl Strategy<Value = String> {
         let name = prop::sample::select(vec![
             "process",
             "type",
@@ -281,28 +289,35 @@ mod tests {
             "processes",
             "",
         ]);
-        let sign = |usual| {
+        let punctuation = |usual| {
             prop_oneof![29 => Just(usual), 1 => prop::sample::select(vec![
                 " , ", " : ", ",, ", "", "\t", "}",
             ])]
         };
-        let blank = prop::sample::select(vec!["", "", "", " ", " ", "  "]);
-        let field = (name, sign(":"), blank.clone(), value(), sign(","), blank);
+        let whitespace = prop::sample::select(vec!["", "", "", " ", " ", "  "]);
+        let field = (
+            name,
+            punctuation(":"),
+            whitespace.clone(),
+            arb_value(),
+            punctuation(","),
+            whitespace,
+        );
         let known = r#""process":3,"type":"ok","f":"read""#;
         let rest = prop::collection::vec(field, 0..4);
-        (rest, any::<bool>(), sign("}")).prop_map(move |(fields, is_whole, end)| {
+        (rest, any::<bool>(), punctuation("}")).prop_map(move |(fields, is_complete, end)| {
             let mut line = String::from("{");
             for (name, colon, before, value, comma, after) in fields {
                 line += &format!("\"{name}\"{colon}{before}{value}{comma}{after}");
             }
-            line + if is_whole { known } else { "\"a\":1" } + end
+            line + if is_complete { known } else { "\"a\":1" } + end
         })
     }
 
     proptest! {
         #[test]
-        fn plain_lines_are_the_same_to_the_library(line in line()) {
-            is_plain(&line);
+        fn fast_parser_agrees_with_serde_json(line in arb_line()) {
+            fast_parser_accepts(&line);
         }
     }
 }

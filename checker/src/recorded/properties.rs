@@ -1,34 +1,39 @@
-//! Readers accept any bytes: the result is a history, or an error with its place.
+//! Property tests for the history readers: any input yields a history or an error with a location.
 
 use proptest::prelude::*;
 use rand::SeedableRng;
 use serde_json::Value;
 
 use super::*;
-use crate::judge::drawn::{Drawn, Kind, draw, recorded};
+use crate::judge::drawn::{GeneratedEvent, ObjectKind, build_history, generate_events};
 use crate::judge::{ModelKind, Settings};
-use crate::oracle::Random;
+use crate::oracle::SeededRng;
 use crate::search::Budget;
 
-fn events(seed: u64) -> Vec<Drawn> {
-    let kinds = [Kind::Register, Kind::Cas, Kind::GSet, Kind::Fifo];
+fn random_events(seed: u64) -> Vec<GeneratedEvent> {
+    let kinds = [
+        ObjectKind::Register,
+        ObjectKind::Cas,
+        ObjectKind::GSet,
+        ObjectKind::Fifo,
+    ];
     let kind = kinds[(seed % 4) as usize];
-    draw(kind, &mut Random::seed_from_u64(seed))
+    generate_events(kind, &mut SeededRng::seed_from_u64(seed))
 }
 
-fn word(kind: EventKind) -> String {
+fn kind_name(kind: EventKind) -> String {
     format!("{kind:?}").to_lowercase()
 }
 
-fn as_json_lines(events: &[Drawn]) -> String {
-    let line = |(time, event): (usize, &Drawn)| {
-        let Drawn {
+fn to_json_lines(events: &[GeneratedEvent]) -> String {
+    let line = |(time, event): (usize, &GeneratedEvent)| {
+        let GeneratedEvent {
             process,
             kind,
             function,
             value,
         } = event;
-        let kind = word(*kind);
+        let kind = kind_name(*kind);
         format!(
             "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{function}\",\
              \"value\":{value},\"time\":{}}}\n",
@@ -38,8 +43,8 @@ fn as_json_lines(events: &[Drawn]) -> String {
     events.iter().enumerate().map(line).collect()
 }
 
-fn as_edn(events: &[Drawn]) -> String {
-    let line = |(time, event): (usize, &Drawn)| {
+fn to_edn(events: &[GeneratedEvent]) -> String {
+    let line = |(time, event): (usize, &GeneratedEvent)| {
         let value = match &event.value {
             Value::Null => "nil".to_owned(),
             value => value.to_string(),
@@ -47,7 +52,7 @@ fn as_edn(events: &[Drawn]) -> String {
         format!(
             "{{:process {}, :type :{}, :f :{}, :value {value}, :time {}}}\n",
             event.process,
-            word(event.kind),
+            kind_name(event.kind),
             event.function,
             time + 1
         )
@@ -55,18 +60,19 @@ fn as_edn(events: &[Drawn]) -> String {
     events.iter().enumerate().map(line).collect()
 }
 
-/// Operations with their values as text, because readers may number values differently.
-fn describe(history: &History) -> Vec<String> {
-    let op = |op: &Recorded| {
-        let show = |value| history.values.show(value);
+/// Formats each operation as a string, because different readers may intern values in a different
+/// order.
+fn format_ops(history: &History) -> Vec<String> {
+    let op = |op: &Op| {
+        let show = |value| history.values.display(value);
         let function = &history.functions[usize::from(op.function)];
         let process = history.processes[op.process as usize];
         format!(
             "{}: {function} {} {} {:?} {} {} {} {} {} {}",
             show(process),
             show(op.argument),
-            show(op.answer),
-            op.end,
+            show(op.response),
+            op.outcome,
             op.call,
             op.ret,
             op.call_line,
@@ -78,18 +84,18 @@ fn describe(history: &History) -> Vec<String> {
     history.ops.iter().map(op).collect()
 }
 
-/// Runs all readers on these bytes.
-fn read_all(bytes: &[u8]) {
+/// Runs every reader on `bytes` and checks the invariants of the results.
+fn check_all_readers(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
-    let mut reader = Reader::default();
+    let mut reader = HistoryReader::default();
     bytes.chunks(3).for_each(|block| reader.feed(block));
-    let whole = [
+    let results = [
         read_json_lines(bytes),
         read_edn(bytes),
-        read_notation(&text),
+        read_diagram(&text),
         reader.finish(),
     ];
-    for (history, error) in whole {
+    for (history, error) in results {
         assert!(history.ops.is_sorted_by_key(|op| op.call));
         assert!(history.ops.iter().all(|op| op.call < op.ret));
         if let Some(error) = error {
@@ -98,15 +104,15 @@ fn read_all(bytes: &[u8]) {
     }
 }
 
-/// Damage to a file at one byte.
+/// A corruption of the input at one byte offset.
 #[derive(Debug, Clone)]
-enum Damage {
-    Replaced(u8),
-    Inserted(u8),
-    CutOff,
+enum Corruption {
+    Replace(u8),
+    Insert(u8),
+    Truncate,
 }
 
-fn damage() -> impl Strategy<Value = Damage> {
+fn arb_corruption() -> impl Strategy<Value = Corruption> {
     let byte = || {
         prop_oneof![
             any::<u8>(),
@@ -114,91 +120,91 @@ fn damage() -> impl Strategy<Value = Damage> {
         ]
     };
     prop_oneof![
-        byte().prop_map(Damage::Replaced),
-        byte().prop_map(Damage::Inserted),
-        Just(Damage::CutOff),
+        byte().prop_map(Corruption::Replace),
+        byte().prop_map(Corruption::Insert),
+        Just(Corruption::Truncate),
     ]
 }
 
-fn damaged(text: &str, at: prop::sample::Index, damage: &Damage) -> Vec<u8> {
+fn corrupt(text: &str, at: prop::sample::Index, corruption: &Corruption) -> Vec<u8> {
     let mut bytes = text.as_bytes().to_vec();
     let at = at.index(bytes.len());
-    match damage {
-        Damage::Replaced(byte) => bytes[at] = *byte,
-        Damage::Inserted(byte) => bytes.insert(at, *byte),
-        Damage::CutOff => bytes.truncate(at),
+    match corruption {
+        Corruption::Replace(byte) => bytes[at] = *byte,
+        Corruption::Insert(byte) => bytes.insert(at, *byte),
+        Corruption::Truncate => bytes.truncate(at),
     }
     bytes
 }
 
 proptest! {
     #[test]
-    fn any_bytes_are_read(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        read_all(&bytes);
+    fn handles_arbitrary_bytes(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        check_all_readers(&bytes);
     }
 
     #[test]
-    fn any_signs_are_read(text in r#"[\[\](){}":,;#|.\\x 0-9a-e\n-]{0,80}"#) {
-        read_all(text.as_bytes());
+    fn handles_arbitrary_punctuation(text in r#"[\[\](){}":,;#|.\\x 0-9a-e\n-]{0,80}"#) {
+        check_all_readers(text.as_bytes());
     }
 
     #[test]
-    fn pictures_with_any_signs_are_read(text in "([0-3]: [|. xrw0-9-]{0,40}\n){0,4}") {
-        read_all(text.as_bytes());
+    fn handles_arbitrary_diagrams(text in "([0-3]: [|. xrw0-9-]{0,40}\n){0,4}") {
+        check_all_readers(text.as_bytes());
     }
 
     #[test]
-    fn both_formats_are_the_same_history(seed in any::<u64>()) {
-        let events = events(seed);
-        let (json, error) = read_json_lines(as_json_lines(&events).as_bytes());
+    fn json_and_edn_parse_to_same_history(seed in any::<u64>()) {
+        let events = random_events(seed);
+        let (json, error) = read_json_lines(to_json_lines(&events).as_bytes());
         prop_assert_eq!(error, None);
-        let (edn, error) = read_edn(as_edn(&events).as_bytes());
+        let (edn, error) = read_edn(to_edn(&events).as_bytes());
         prop_assert_eq!(error, None);
-        prop_assert_eq!(describe(&json), describe(&edn));
-        prop_assert_eq!(describe(&json), describe(&recorded(&events)));
+        prop_assert_eq!(format_ops(&json), format_ops(&edn));
+        prop_assert_eq!(format_ops(&json), format_ops(&build_history(&events)));
     }
 
     #[test]
-    fn damaged_lines_keep_what_stands_before(
-        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in damage(),
+    fn corrupt_json_keeps_earlier_events(
+        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in arb_corruption(),
     ) {
-        let bytes = damaged(&as_json_lines(&events(seed)), at, &damage);
-        read_all(&bytes);
+        let bytes = corrupt(&to_json_lines(&random_events(seed)), at, &damage);
+        check_all_readers(&bytes);
         let (history, error) = read_json_lines(&bytes);
         if let Some(error) = error {
             let lines = bytes.split_inclusive(|byte| *byte == b'\n');
             let before: Vec<u8> = lines.take(error.line as usize - 1).flatten().copied().collect();
             let (kept, error) = read_json_lines(&before);
             prop_assert_eq!(error, None);
-            prop_assert_eq!(describe(&history), describe(&kept));
+            prop_assert_eq!(format_ops(&history), format_ops(&kept));
         }
     }
 
     #[test]
-    fn damaged_histories_end_in_a_verdict_or_at_a_line(
-        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in damage(),
-        named in prop::sample::select(ModelKind::ALL.to_vec()),
+    fn corrupt_history_yields_verdict_or_located_error(
+        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in arb_corruption(),
+        model in prop::sample::select(ModelKind::ALL.to_vec()),
     ) {
         let budget = Budget::new(1 << 20, &|| false);
-        for text in [as_json_lines(&events(seed)), as_edn(&events(seed))] {
-            let (history, _) = read(&damaged(&text, at, &damage)[..]).expect("bytes");
-            let judged = named.judge(&Settings::default(), &history, &budget);
-            if let Err(misfit) = judged {
-                let before = history.before(misfit.line);
-                prop_assert!(misfit.line > 0 && before.ops.len() < history.ops.len());
+        for text in [to_json_lines(&random_events(seed)), to_edn(&random_events(seed))] {
+            let (history, _) = read(&corrupt(&text, at, &damage)[..]).expect("reading from a slice cannot fail");
+            let result = model.check(&Settings::default(), &history, &budget);
+            if let Err(error) = result {
+                let before = history.prefix(error.line);
+                prop_assert!(error.line > 0 && before.ops.len() < history.ops.len());
             }
         }
     }
 
     #[test]
-    fn damaged_forms_are_read(
-        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in damage(),
+    fn corrupt_edn_keeps_earlier_events(
+        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in arb_corruption(),
     ) {
-        let events = events(seed);
-        let text = as_edn(&events);
-        let bytes = damaged(&text, at, &damage);
-        read_all(&bytes);
-        // Every event before the damage is read.
+        let events = random_events(seed);
+        let text = to_edn(&events);
+        let bytes = corrupt(&text, at, &damage);
+        check_all_readers(&bytes);
+        // Every event before the corruption must be read.
         let intact = bytes.iter().zip(text.as_bytes());
         let intact: Vec<u8> = intact.take_while(|(a, b)| a == b).map(|(a, _)| *a).collect();
         let lines = intact.iter().filter(|byte| **byte == b'\n').count();

@@ -1,82 +1,84 @@
-//! Reads histories in either format.
+//! Reads histories in JSON Lines or EDN, detecting the format automatically.
 
 use std::io;
 
-use super::{EdnForms, History, JsonLines, Read, Values, read_json_lines};
+use super::{EdnReader, History, JsonLinesReader, ParsedHistory, ValueTable, read_json_lines};
 
-/// Size of a block in bytes.
+/// The amount of input that is read at a time.
 const BLOCK_BYTES: u64 = 1 << 20;
-/// Number of leading blanks after which a file is read as JSON Lines, which may have empty lines.
-const BLANK_BYTES: usize = 1 << 16;
+/// The amount of leading whitespace after which format detection gives up and assumes JSON Lines.
+const MAX_DETECTION_BYTES: usize = 1 << 16;
 
-/// Reads a whole history in either format.
+/// Reads a complete history in JSON Lines or EDN.
 ///
-/// The next block is fetched while the current one is parsed.
+/// The next block is read while the current one is parsed.
 ///
 /// # Errors
-/// When the input cannot be read. An error in the history itself is part of the result, with the
-/// history before it.
-pub fn read(input: impl io::Read + Send) -> io::Result<Read> {
-    // On one of rayon's threads, where passing work to others costs least.
-    rayon::scope(|_| read_here(input))
+///
+/// Fails on an I/O error. A parse error is returned inside `Ok`, together with the events before
+/// it.
+pub fn read(input: impl io::Read + Send) -> io::Result<ParsedHistory> {
+    // Run on a rayon worker thread, where `rayon::join` is cheapest.
+    rayon::scope(|_| read_pipelined(input))
 }
 
-fn read_here(mut input: impl io::Read + Send) -> io::Result<Read> {
-    let mut reader = Reader::default();
+fn read_pipelined(mut input: impl io::Read + Send) -> io::Result<ParsedHistory> {
+    let mut reader = HistoryReader::default();
     let (mut block, mut next) = (Vec::new(), Vec::new());
-    fetch(&mut input, &mut block)?;
-    // Endless input ends at its first error.
-    while !block.is_empty() && !reader.has_ended() {
-        let fetched;
-        ((), fetched) = rayon::join(|| reader.feed(&block), || fetch(&mut input, &mut next));
-        fetched?;
+    read_block(&mut input, &mut block)?;
+    // Stop at the first parse error, because the input may be infinite.
+    while !block.is_empty() && !reader.is_done() {
+        let read_result;
+        ((), read_result) =
+            rayon::join(|| reader.feed(&block), || read_block(&mut input, &mut next));
+        read_result?;
         std::mem::swap(&mut block, &mut next);
     }
     Ok(reader.finish())
 }
 
-/// Fetches the next block, which is empty at the end.
-fn fetch(input: &mut impl io::Read, block: &mut Vec<u8>) -> io::Result<()> {
+/// Reads the next block into `block`, which is left empty at the end of the input.
+fn read_block(input: &mut impl io::Read, block: &mut Vec<u8>) -> io::Result<()> {
     block.clear();
     io::Read::read_to_end(&mut io::Read::take(input, BLOCK_BYTES), block)?;
     Ok(())
 }
 
-/// Reads a history in blocks. The first characters decide between EDN and JSON Lines.
+/// An incremental history reader that detects EDN or JSON Lines from the first characters.
 #[derive(Debug)]
-pub enum Reader {
-    /// Only blanks so far.
-    Blank(Vec<u8>),
-    /// JSON Lines.
-    JsonLines(Box<JsonLines>),
-    /// EDN.
-    Edn(Box<EdnForms>),
+pub enum HistoryReader {
+    /// The format is not known yet. Holds the input buffered so far.
+    Detecting(Vec<u8>),
+    /// The input is JSON Lines.
+    JsonLines(Box<JsonLinesReader>),
+    /// The input is EDN.
+    Edn(Box<EdnReader>),
 }
 
-impl Default for Reader {
+impl Default for HistoryReader {
     fn default() -> Self {
-        Self::Blank(Vec::new())
+        Self::Detecting(Vec::new())
     }
 }
 
-impl Reader {
-    /// Takes the next bytes.
+impl HistoryReader {
+    /// Parses the next block of input.
     pub fn feed(&mut self, block: &[u8]) {
         match self {
             Self::JsonLines(lines) => lines.feed(block),
             Self::Edn(forms) => forms.feed(block),
-            Self::Blank(bytes) => {
+            Self::Detecting(bytes) => {
                 bytes.extend_from_slice(block);
-                let text = without_mark(bytes);
+                let text = strip_bom(bytes);
                 *self = match is_edn(text) {
-                    None if text.len() < BLANK_BYTES => return,
+                    None if text.len() < MAX_DETECTION_BYTES => return,
                     Some(true) => {
-                        let mut forms = EdnForms::default();
+                        let mut forms = EdnReader::default();
                         forms.feed(text);
                         Self::Edn(Box::new(forms))
                     }
                     None | Some(false) => {
-                        let mut lines = JsonLines::default();
+                        let mut lines = JsonLinesReader::default();
                         lines.feed(text);
                         Self::JsonLines(Box::new(lines))
                     }
@@ -85,74 +87,76 @@ impl Reader {
         }
     }
 
-    /// Whether the rest of the input is ignored, because of an error or because the history has
+    /// Returns whether further input is ignored, because of an error or because the history has
     /// ended.
     #[must_use]
-    pub fn has_ended(&self) -> bool {
+    pub fn is_done(&self) -> bool {
         match self {
-            Self::JsonLines(lines) => lines.has_ended(),
-            Self::Edn(forms) => forms.has_ended(),
-            Self::Blank(_) => false,
+            Self::JsonLines(lines) => lines.is_done(),
+            Self::Edn(forms) => forms.is_done(),
+            Self::Detecting(_) => false,
         }
     }
 
-    /// The history so far, if there is more than blanks.
+    /// Returns the history parsed so far, or `None` if the format is not known yet.
     #[must_use]
-    pub fn so_far(&self) -> Option<&History> {
+    pub fn history(&self) -> Option<&History> {
         match self {
-            Self::JsonLines(lines) => Some(lines.so_far()),
-            Self::Edn(forms) => Some(forms.so_far()),
-            Self::Blank(_) => None,
+            Self::JsonLines(lines) => Some(lines.history()),
+            Self::Edn(forms) => Some(forms.history()),
+            Self::Detecting(_) => None,
         }
     }
 
-    /// The interned values so far, to add others.
-    pub fn values(&mut self) -> Option<&mut Values> {
+    /// Returns the value table, so that callers can intern more values, or `None` if the format is
+    /// not known yet.
+    pub fn values_mut(&mut self) -> Option<&mut ValueTable> {
         match self {
-            Self::JsonLines(lines) => Some(lines.values()),
-            Self::Edn(forms) => Some(forms.values()),
-            Self::Blank(_) => None,
+            Self::JsonLines(lines) => Some(lines.values_mut()),
+            Self::Edn(forms) => Some(forms.values_mut()),
+            Self::Detecting(_) => None,
         }
     }
 
-    /// The history, and the error that ended it, if there was one.
+    /// Ends the input and returns the history with the error that stopped parsing, if any.
     #[must_use]
-    pub fn finish(self) -> Read {
+    pub fn finish(self) -> ParsedHistory {
         match self {
             Self::JsonLines(lines) => lines.finish(),
             Self::Edn(forms) => forms.finish(),
-            Self::Blank(bytes) => read_json_lines(without_mark(&bytes)),
+            Self::Detecting(bytes) => read_json_lines(strip_bom(&bytes)),
         }
     }
 }
 
-/// Removes a byte order mark, with which some editors begin a file. Returns nothing while the mark
-/// may be incomplete.
-fn without_mark(bytes: &[u8]) -> &[u8] {
-    const MARK: &[u8] = "\u{feff}".as_bytes();
-    match bytes.strip_prefix(MARK) {
+/// Strips a leading UTF-8 byte order mark. Returns an empty slice if `bytes` could be an incomplete
+/// mark.
+fn strip_bom(bytes: &[u8]) -> &[u8] {
+    const BOM: &[u8] = "\u{feff}".as_bytes();
+    match bytes.strip_prefix(BOM) {
         Some(text) => text,
-        None if MARK.starts_with(bytes) => &[],
+        None if BOM.starts_with(bytes) => &[],
         None => bytes,
     }
 }
 
-/// Whether a text is EDN, once that is certain. In JSON the first brace is followed by a name in
-/// quotes, as in a printed Python dictionary.
+/// Returns whether the input is EDN, or `None` if more input is needed. A brace followed by a quote
+/// counts as JSON. This includes the single quote of a printed Python dictionary, for which the
+/// JSON reader has a hint.
 fn is_edn(bytes: &[u8]) -> Option<bool> {
-    let mut signs = bytes.iter().filter(|byte| !byte.is_ascii_whitespace());
-    let mut sign = signs.next()?;
-    if *sign == b'[' {
-        sign = signs.next()?;
-        if *sign != b'{' {
+    let mut chars = bytes.iter().filter(|byte| !byte.is_ascii_whitespace());
+    let mut first = chars.next()?;
+    if *first == b'[' {
+        first = chars.next()?;
+        if *first != b'{' {
             return Some(true);
         }
     }
-    Some(match sign {
-        b'{' => !matches!(signs.next()?, b'"' | b'\'' | b'}'),
-        // A file that `zstd` compressed begins with `(`, too, but a byte follows that is not ASCII.
-        b'(' => signs.next()?.is_ascii(),
-        sign => matches!(sign, b'#' | b';'),
+    Some(match first {
+        b'{' => !matches!(chars.next()?, b'"' | b'\'' | b'}'),
+        // The zstd magic number also starts with `(`, but its second byte is not ASCII.
+        b'(' => chars.next()?.is_ascii(),
+        other => matches!(other, b'#' | b';'),
     })
 }
 
@@ -170,8 +174,8 @@ mod tests {
     ";
 
     #[test]
-    fn the_first_characters_decide_the_format() {
-        for (begin, is) in [
+    fn detects_format_from_first_characters() {
+        for (prefix, expected) in [
             ("", None),
             (" \n", None),
             (" {", None),
@@ -189,15 +193,15 @@ mod tests {
             ("#{", Some(true)),
             ("; a comment", Some(true)),
         ] {
-            assert_eq!(is_edn(begin.as_bytes()), is, "{begin:?}");
+            assert_eq!(is_edn(prefix.as_bytes()), expected, "{prefix:?}");
         }
     }
 
     #[test]
-    fn blocks_of_one_byte_are_read_in_either_format() {
-        let marked = [JSON_LINES, EDN].map(|text| format!("\u{feff}{}", text.trim_start()));
-        for text in [JSON_LINES, EDN, &marked[0], &marked[1]] {
-            let mut reader = Reader::default();
+    fn reads_both_formats_byte_by_byte() {
+        let with_bom = [JSON_LINES, EDN].map(|text| format!("\u{feff}{}", text.trim_start()));
+        for text in [JSON_LINES, EDN, &with_bom[0], &with_bom[1]] {
+            let mut reader = HistoryReader::default();
             text.bytes().for_each(|byte| reader.feed(&[byte]));
             let (history, error) = reader.finish();
             assert_eq!(error, None, "{text}");
@@ -208,33 +212,36 @@ mod tests {
                 .collect();
             assert_eq!(ops, [Some(1)], "{text}");
         }
-        let (history, error) = Reader::default().finish();
+        let (history, error) = HistoryReader::default().finish();
         assert_eq!((history.ops.len(), error), (0, None));
     }
 
     #[test]
-    fn a_history_can_be_seen_before_its_end() {
+    fn partial_history_is_available_while_reading() {
         for text in [JSON_LINES, EDN] {
-            let mut reader = Reader::default();
-            assert!(reader.so_far().is_none() && reader.values().is_none());
+            let mut reader = HistoryReader::default();
+            assert!(reader.history().is_none() && reader.values_mut().is_none());
             reader.feed(text.as_bytes());
-            assert_eq!(reader.so_far().map(|history| history.ops.len()), Some(1));
-            let text = reader.values().map(|values| values.text("x"));
-            let shown = text.zip(reader.so_far());
-            let shown = shown.map(|(text, history)| history.values.show(text));
-            assert_eq!(shown.as_deref(), Some("\"x\""));
+            assert_eq!(reader.history().map(|history| history.ops.len()), Some(1));
+            let text = reader.values_mut().map(|values| values.intern_str("x"));
+            let formatted = text.zip(reader.history());
+            let formatted = formatted.map(|(text, history)| history.values.display(text));
+            assert_eq!(formatted.as_deref(), Some("\"x\""));
         }
     }
 
-    /// Endless input, with a limit of what may be read.
-    struct Endless {
+    /// An infinite input that repeats `bytes`, and panics if more than `remaining` bytes are read.
+    struct InfiniteInput {
         bytes: &'static [u8],
-        left: usize,
+        remaining: usize,
     }
 
-    impl io::Read for Endless {
+    impl io::Read for InfiniteInput {
         fn read(&mut self, block: &mut [u8]) -> io::Result<usize> {
-            self.left = self.left.checked_sub(block.len()).expect("it was enough");
+            self.remaining = self
+                .remaining
+                .checked_sub(block.len())
+                .expect("the reader should stop at the first error");
             let bytes = self.bytes.iter().cycle();
             block
                 .iter_mut()
@@ -245,10 +252,11 @@ mod tests {
     }
 
     #[test]
-    fn endless_input_ends_at_its_first_error() {
+    fn infinite_input_stops_at_first_error() {
         for bytes in [&b"no history\n"[..], b"{:a 1}\n", b"({{{"] {
-            let left = 16 * BLOCK_BYTES as usize;
-            let (history, error) = read(Endless { bytes, left }).expect("bytes");
+            let remaining = 16 * BLOCK_BYTES as usize;
+            let (history, error) =
+                read(InfiniteInput { bytes, remaining }).expect("the input has no I/O errors");
             assert_eq!(
                 (history.ops.len(), error.map(|error| error.line)),
                 (0, Some(1))

@@ -1,18 +1,18 @@
-//! Histories of several objects whose values are `[key value]`, as Jepsen's `independent` writes
-//! them.
+//! Supports multi-key histories whose values are `[key value]` tuples, as written by
+//! `jepsen.independent`.
 
-use super::{History, Keys, Val};
+use super::{History, KeyIndex, Val};
 
-/// A value that is not a pair.
+/// The error for a value that is not a `[key, value]` pair.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NoPair {
-    /// The line of the invocation, from 1.
+pub struct NotAPairError {
+    /// The 1-based line of the invocation.
     pub line: u32,
-    /// The value.
+    /// The offending value, formatted for display.
     pub value: String,
 }
 
-impl std::fmt::Display for NoPair {
+impl std::fmt::Display for NotAPairError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
@@ -22,37 +22,39 @@ impl std::fmt::Display for NoPair {
     }
 }
 
-impl std::error::Error for NoPair {}
+impl std::error::Error for NotAPairError {}
 
 impl History {
-    /// Splits each value `[key, value]` into key and value.
+    /// Splits each `[key, value]` pair into the operation's key and value.
     ///
     /// # Errors
-    /// At the first value that is not a pair. The history before it is kept.
-    pub fn untuple(&mut self) -> Result<(), NoPair> {
-        let untupled = self.untuple_each();
-        if let Err(NoPair { line, .. }) = untupled {
-            *self = self.before(line);
+    ///
+    /// Fails at the first value that is not a pair. The history is then truncated before that
+    /// operation.
+    pub fn split_key_tuples(&mut self) -> Result<(), NotAPairError> {
+        let result = self.split_each_tuple();
+        if let Err(NotAPairError { line, .. }) = result {
+            *self = self.prefix(line);
         }
-        self.keys = Keys::of(self.ops.iter().map(|op| op.key));
-        untupled
+        self.keys = KeyIndex::from_keys(self.ops.iter().map(|op| op.key));
+        result
     }
 
-    fn untuple_each(&mut self) -> Result<(), NoPair> {
+    fn split_each_tuple(&mut self) -> Result<(), NotAPairError> {
         for op in &mut self.ops {
             let pair = |value: Val| {
-                let items = self.values.items(value).unwrap_or_default();
-                <[Val; 2]>::try_from(items).map_err(|_| NoPair {
+                let items = self.values.list_items(value).unwrap_or_default();
+                <[Val; 2]>::try_from(items).map_err(|_| NotAPairError {
                     line: op.call_line,
-                    value: self.values.show(value),
+                    value: self.values.display(value),
                 })
             };
             let [key, argument] = pair(op.argument)?;
-            let answer = match op.answer {
+            let response = match op.response {
                 Val::NULL => Val::NULL,
-                answer => pair(answer)?[1],
+                response => pair(response)?[1],
             };
-            (op.key, op.argument, op.answer) = (key, argument, answer);
+            (op.key, op.argument, op.response) = (key, argument, response);
         }
         Ok(())
     }
@@ -60,35 +62,38 @@ impl History {
 
 #[cfg(test)]
 mod tests {
-    use crate::recorded::read_notation;
+    use crate::recorded::read_diagram;
 
     #[test]
-    fn first_items_become_keys() {
-        let (mut history, _) = read_notation(r#"0: |- write ["x",1] -|"#);
-        history.untuple().expect("a pair");
+    fn first_tuple_element_becomes_key() {
+        let (mut history, _) = read_diagram(r#"0: |- write ["x",1] -|"#);
+        history.split_key_tuples().expect("the value is a pair");
         let op = history.ops[0];
-        let show = |value| history.values.show(value);
+        let show = |value| history.values.display(value);
         assert_eq!(
-            [show(op.key), show(op.argument), show(op.answer)],
+            [show(op.key), show(op.argument), show(op.response)],
             [r#""x""#, "1", "1"]
         );
     }
 
     #[test]
-    fn operations_are_sorted_by_their_new_keys() {
+    fn operations_are_regrouped_by_new_keys() {
         let (mut history, _) =
-            read_notation(r#"0: |- write ["x",1] -|  |- write ["y",1] -|  |- write ["x",2] -|"#);
-        assert_eq!(history.keys.sorted(), None, "all have none");
-        history.untuple().expect("pairs");
-        let sorted = history.keys.sorted();
-        let sorted = sorted.map(|sorted| (sorted.numbers.clone(), sorted.ends.clone()));
+            read_diagram(r#"0: |- write ["x",1] -|  |- write ["y",1] -|  |- write ["x",2] -|"#);
+        assert_eq!(history.keys.groups(), None, "no operation has a key yet");
+        history.split_key_tuples().expect("all values are pairs");
+        let sorted = history.keys.groups();
+        let sorted = sorted.map(|sorted| (sorted.op_indices.clone(), sorted.ends.clone()));
         assert_eq!(sorted, Some((vec![0, 2, 1], vec![2, 3])));
     }
 
     #[test]
-    fn values_that_are_no_pairs_are_refused() {
-        let (mut history, _) = read_notation("0: |- write 1 -|");
-        let error = history.untuple().expect_err("no pair").to_string();
+    fn rejects_non_pair_values() {
+        let (mut history, _) = read_diagram("0: |- write 1 -|");
+        let error = history
+            .split_key_tuples()
+            .expect_err("the value is not a pair")
+            .to_string();
         assert_eq!(
             error,
             "line 1: with --independent, each value must be [key, value], got 1"

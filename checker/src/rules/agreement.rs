@@ -1,128 +1,144 @@
-//! Compares rules with the definition of linearizability, and verifies their proofs.
+//! Differential testing: compares fast paths with the brute-force oracle, and verifies their
+//! linearizations and witnesses.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use rand::RngExt;
 
-use super::Ruling;
+use super::FastPathResult;
 use crate::model::{Container, ContainerOp, Discipline, Model};
-use crate::oracle::{Random, Shape, for_each_case, is_linearizable, one_in, pick};
+use crate::oracle::{HistoryShape, SeededRng, choose, for_each_case, is_linearizable, one_in};
 use crate::search::verify;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Number of histories by the answer of a rule.
-pub(crate) type Counts = BTreeMap<&'static str, u64>;
+/// The number of histories per outcome, such as `linearizable` or the name of an anomaly.
+pub(crate) type OutcomeCounts = BTreeMap<&'static str, u64>;
 
-/// Compares the answers of a rule on random histories with the definition, and counts them.
-pub(crate) fn compare<M: Model>(
+/// Asserts that a fast path agrees with the oracle on random histories, and returns how often each
+/// outcome occurred.
+pub(crate) fn compare_with_oracle<M: Model>(
     model: &M,
-    history: impl Fn(&mut Random) -> Vec<Timed<M::Op>>,
-    judge: impl Fn(&[Timed<M::Op>], bool) -> Option<Ruling<M::Op>>,
-) -> Counts
+    generate_history: impl Fn(&mut SeededRng) -> Vec<TimedOp<M::Op>>,
+    fast_path: impl Fn(&[TimedOp<M::Op>], bool) -> Option<FastPathResult<M::Op>>,
+) -> OutcomeCounts
 where
     M::Op: Debug,
 {
-    let counts = std::cell::RefCell::new(Counts::new());
+    let counts = std::cell::RefCell::new(OutcomeCounts::new());
     for_each_case(|seed, random| {
-        let mut ops = history(random);
+        let mut ops = generate_history(random);
         ops.sort_by_key(|timed| timed.call);
-        let word = answer(model, &ops, &judge, seed);
-        *counts.borrow_mut().entry(word).or_insert(0) += 1;
+        let outcome = check_case(model, &ops, &fast_path, seed);
+        *counts.borrow_mut().entry(outcome).or_insert(0) += 1;
     });
     counts.into_inner()
 }
 
-fn answer<M: Model>(
+fn check_case<M: Model>(
     model: &M,
-    ops: &[Timed<M::Op>],
-    judge: impl Fn(&[Timed<M::Op>], bool) -> Option<Ruling<M::Op>>,
+    ops: &[TimedOp<M::Op>],
+    fast_path: impl Fn(&[TimedOp<M::Op>], bool) -> Option<FastPathResult<M::Op>>,
     seed: u64,
 ) -> &'static str
 where
     M::Op: Debug,
 {
     let expected = is_linearizable(model, ops);
-    let brief = judge(ops, false);
-    match judge(ops, true) {
+    let without_order = fast_path(ops, false);
+    match fast_path(ops, true) {
         None => {
-            assert_eq!(brief, None);
+            assert_eq!(without_order, None);
             "left to the search"
         }
-        Some(Ruling::Linearizable(order)) => {
+        Some(FastPathResult::Linearizable(order)) => {
             assert!(expected, "seed {seed}: {ops:#?}");
-            let flaw = verify(model, ops, &order);
-            assert_eq!(flaw, Ok(()), "seed {seed}: {order:?} {ops:#?}");
-            assert_eq!(brief, Some(Ruling::Linearizable(Vec::new())));
+            let verified = verify(model, ops, &order);
+            assert_eq!(verified, Ok(()), "seed {seed}: {order:?} {ops:#?}");
+            assert_eq!(
+                without_order,
+                Some(FastPathResult::Linearizable(Vec::new()))
+            );
             "linearizable"
         }
-        Some(Ruling::Impossible(witness)) => {
+        Some(FastPathResult::NotLinearizable(witness)) => {
             assert!(!expected, "seed {seed}: {witness:?} of {ops:#?}");
-            let proof = &witness.proof;
+            let subhistory = &witness.subhistory;
             assert!(
-                proof.is_sorted_by_key(|timed| timed.call) && !is_linearizable(model, proof),
+                subhistory.is_sorted_by_key(|timed| timed.call)
+                    && !is_linearizable(model, subhistory),
                 "seed {seed}: {witness:#?}, {ops:#?}"
             );
             assert!(witness.ops.iter().all(|op| (*op as usize) < ops.len()));
-            assert!(proof.len() <= ops.len());
-            let word = witness.kind.word();
-            assert_eq!(brief, Some(Ruling::Impossible(witness)), "seed {seed}");
-            word
+            assert!(subhistory.len() <= ops.len());
+            let outcome = witness.kind.as_str();
+            assert_eq!(
+                without_order,
+                Some(FastPathResult::NotLinearizable(witness)),
+                "seed {seed}"
+            );
+            outcome
         }
     }
 }
 
-/// Asserts that exactly these answers occurred.
-pub(crate) fn assert_all_met(counts: &Counts, expected: &[&str]) {
+/// Asserts that exactly the `expected` outcomes occurred.
+pub(crate) fn assert_outcomes(counts: &OutcomeCounts, expected: &[&str]) {
     let mut expected = expected.to_vec();
     expected.sort_unstable();
-    let met: Vec<&str> = counts.keys().copied().collect();
-    assert_eq!(met, expected, "{counts:?}");
+    let actual: Vec<&str> = counts.keys().copied().collect();
+    assert_eq!(actual, expected, "{counts:?}");
 }
 
-/// Distinct values are put in random order, and taken. Some results are wrong.
-pub(crate) fn container_history(
-    random: &mut Random,
+/// Generates a container history that puts distinct values in random order and takes them. In about
+/// half of the histories, a result is corrupted.
+pub(crate) fn generate_container_history(
+    random: &mut SeededRng,
     discipline: Discipline,
-) -> Vec<Timed<ContainerOp<u8>>> {
+) -> Vec<TimedOp<ContainerOp<u8>>> {
     let container = Container::new(discipline);
-    let mut fresh: Vec<u8> = (1..=9).collect();
-    let mut inside = container.initial();
-    let is_unseen = one_in(random, 2);
+    let mut unused: Vec<u8> = (1..=9).collect();
+    let mut contents = container.initial();
+    let has_indeterminate_takes = one_in(random, 2);
     let puts = random.random_range(2..=3);
-    let shape = Shape::draw(random).with_many_indeterminate(random);
-    let mut ops = shape.fill(random, |random, is_known, has_effect| {
-        if one_in(random, puts) || !is_known && !is_unseen {
-            let value = fresh.swap_remove(random.random_range(0..fresh.len()));
+    let shape = HistoryShape::generate(random).with_many_indeterminate(random);
+    let mut ops = shape.build_history(random, |random, completes, has_effect| {
+        if one_in(random, puts) || !completes && !has_indeterminate_takes {
+            let value = unused.swap_remove(random.random_range(0..unused.len()));
             if has_effect {
-                inside = container.step(&inside, &ContainerOp::Put(value)).remove(0);
+                contents = container
+                    .step(&contents, &ContainerOp::Put(value))
+                    .remove(0);
             }
             return ContainerOp::Put(value);
         }
-        let mut next = container.step(&inside, &ContainerOp::TakeUnseen);
-        let left = next.swap_remove(random.random_range(0..next.len()));
-        let taken = inside.iter().find(|value| !left.contains(value)).copied();
+        let mut next = container.step(&contents, &ContainerOp::TakeUnknown);
+        let remaining = next.swap_remove(random.random_range(0..next.len()));
+        let taken = contents
+            .iter()
+            .find(|value| !remaining.contains(value))
+            .copied();
         if has_effect {
-            inside = left;
+            contents = remaining;
         }
         match taken {
-            _ if !is_known => ContainerOp::TakeUnseen,
+            _ if !completes => ContainerOp::TakeUnknown,
             Some(taken) => ContainerOp::Take(taken),
-            None => ContainerOp::FindNothing,
+            None => ContainerOp::ObserveEmpty,
         }
     });
     if one_in(random, 2) {
-        falsify(random, &mut ops);
+        corrupt_take(random, &mut ops);
     }
     ops
 }
 
-/// Swaps the results of two takes, or replaces one by any result.
-fn falsify(random: &mut Random, ops: &mut [Timed<ContainerOp<u8>>]) {
-    let is_take = |op| matches!(op, ContainerOp::Take(_) | ContainerOp::FindNothing);
+/// Swaps the results of two takes, or replaces one result with a random one.
+fn corrupt_take(random: &mut SeededRng, ops: &mut [TimedOp<ContainerOp<u8>>]) {
+    let is_take = |op| matches!(op, ContainerOp::Take(_) | ContainerOp::ObserveEmpty);
     let takes = (0..ops.len()).filter(|at| !ops[*at].is_indeterminate() && is_take(ops[*at].op));
     let takes: Vec<usize> = takes.collect();
-    let (Some(&one), Some(&other)) = (pick(random, &takes), pick(random, &takes)) else {
+    let (Some(&one), Some(&other)) = (choose(random, &takes), choose(random, &takes)) else {
         return;
     };
     if one != other && !one_in(random, 3) {
@@ -133,31 +149,32 @@ fn falsify(random: &mut Random, ops: &mut [Timed<ContainerOp<u8>>]) {
         ContainerOp::Put(value) => Some(value),
         _ => None,
     });
-    let mut answers: Vec<u8> = puts.collect();
-    answers.push(10);
-    ops[one].op = match pick(random, &answers) {
+    let mut candidates: Vec<u8> = puts.collect();
+    candidates.push(10);
+    ops[one].op = match choose(random, &candidates) {
         Some(value) if !one_in(random, 4) => ContainerOp::Take(*value),
-        _ => ContainerOp::FindNothing,
+        _ => ContainerOp::ObserveEmpty,
     };
 }
 
-/// Asserts that a proof contains the put of every value it takes, and changes no operation.
-pub(crate) fn fair(
-    ops: &[Timed<ContainerOp<u8>>],
-    ruling: Option<Ruling<ContainerOp<u8>>>,
-) -> Option<Ruling<ContainerOp<u8>>> {
-    if let Some(Ruling::Impossible(witness)) = &ruling {
-        let puts = |ops: &[Timed<_>], value| {
+/// Asserts that a witness contains only unmodified operations and omits no put of a value that it
+/// takes. Returns `result` unchanged.
+pub(crate) fn assert_faithful_witness(
+    ops: &[TimedOp<ContainerOp<u8>>],
+    result: Option<FastPathResult<ContainerOp<u8>>>,
+) -> Option<FastPathResult<ContainerOp<u8>>> {
+    if let Some(FastPathResult::NotLinearizable(witness)) = &result {
+        let puts = |ops: &[TimedOp<_>], value| {
             let put = ContainerOp::Put(value);
             ops.iter().any(|timed| timed.op == put)
         };
-        for timed in &witness.proof {
+        for timed in &witness.subhistory {
             assert!(ops.contains(timed), "{timed:?} of {ops:#?}");
             if let ContainerOp::Take(value) = timed.op {
-                let is_fair = !puts(ops, value) || puts(&witness.proof, value);
-                assert!(is_fair, "{timed:?} in {witness:#?} of {ops:#?}");
+                let includes_put = !puts(ops, value) || puts(&witness.subhistory, value);
+                assert!(includes_put, "{timed:?} in {witness:#?} of {ops:#?}");
             }
         }
     }
-    ruling
+    result
 }

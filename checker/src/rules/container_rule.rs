@@ -1,55 +1,61 @@
-//! The interface of the rules for queues, stacks, priority queues and bags.
+//! The interface shared by the fast paths for queues, stacks, priority queues and bags.
 
-use super::Kind;
-use super::pairs::{Contradiction, Value};
+use super::AnomalyKind;
+use super::pairs::{Contradiction, ValueOps};
 use crate::model::ContainerOp;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// The input of a rule: values with their operations, and takes that found nothing.
+/// The input of a container fast path: the values with their puts and takes, and the takes that
+/// found the container empty.
 #[derive(Clone, Copy)]
-pub(super) struct Input<'a, V> {
-    pub(super) ops: &'a [Timed<ContainerOp<V>>],
-    pub(super) values: &'a [Value],
-    pub(super) nothing: &'a [u32],
+pub(super) struct ContainerInput<'a, V> {
+    pub(super) ops: &'a [TimedOp<ContainerOp<V>>],
+    pub(super) values: &'a [ValueOps],
+    pub(super) empty_takes: &'a [u32],
     pub(super) with_order: bool,
-    /// Only whether there is a linearization matters, not why there is none.
-    pub(super) is_trial: bool,
+    /// Whether only the verdict is needed, so that building an accurate contradiction can be
+    /// skipped.
+    pub(super) is_verdict_only: bool,
 }
 
-/// What differs between kinds of containers.
-pub(super) trait Rule<V> {
-    /// Returns a linearization, empty unless requested, or a contradiction. Exact when the take of
-    /// every value is known.
-    fn decide(input: &Input<'_, V>) -> Result<Vec<u32>, Contradiction>;
+/// The part of a fast path that is specific to one type of container.
+pub(super) trait ContainerFastPath<V> {
+    /// Returns a linearization or a contradiction. The linearization is empty unless `with_order`
+    /// is set. The result is exact if the take of every value is known.
+    fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction>;
 
-    /// Deadlines of lost values, which must have been taken before another value was. With
-    /// `certainly` they hold in every linearization; otherwise if each value was put when that is
-    /// latest. Empty for bags.
-    fn due(input: &Input<'_, V>, certainly: bool) -> Vec<Due> {
-        let _ = (input, certainly);
+    /// Returns the deadlines of lost values that must have been taken before another value was.
+    /// Bags have none.
+    ///
+    /// If `definite` is set, the deadlines hold in every linearization. Otherwise they assume that
+    /// each put takes effect as late as possible.
+    fn deadlines(input: &ContainerInput<'_, V>, definite: bool) -> Vec<Deadline> {
+        let _ = (input, definite);
         Vec::new()
     }
 
-    /// Whether a lost value was certainly taken before another one.
-    fn precedes(input: &Input<'_, V>, lost: &Value, other: &Value) -> bool {
+    /// Returns whether `lost` must be taken before `other` in every linearization.
+    fn precedes(input: &ContainerInput<'_, V>, lost: &ValueOps, other: &ValueOps) -> bool {
         let _ = (input, lost, other);
         false
     }
 
-    /// The contradiction if it was not.
-    fn passed(lost: &Value, other: &Value) -> Contradiction {
+    /// Returns the contradiction for the case that `other` was taken while `lost` was still
+    /// present.
+    fn missed_deadline(lost: &ValueOps, other: &ValueOps) -> Contradiction {
         let ops = lost.ops().chain(other.ops());
-        (Kind::LostValue, ops.collect())
+        (AnomalyKind::LostValue, ops.collect())
     }
 }
 
-/// A lost value (put, with no known take) that was taken before another one.
+/// The deadline by which a lost value must have been taken. A value is lost if it was put but has
+/// no known take.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Due {
-    /// Index of the value.
+pub(super) struct Deadline {
+    /// The index of the lost value.
     pub(super) lost: u32,
-    /// The take was invoked before this position.
+    /// The position before which its take must have been invoked.
     pub(super) before: u32,
-    /// Index of the value whose take sets the deadline.
+    /// The index of the value whose take sets the deadline.
     pub(super) other: u32,
 }

@@ -1,45 +1,45 @@
-//! Decides linearizability of containers by their rules.
+//! The driver shared by all container fast paths.
 
 use std::hash::Hash;
 
-use super::container_rule::{Input, Rule};
-use super::pairs::{Parts, Value, proof};
-use super::{Ruling, Witness, unseen};
+use super::container_rule::{ContainerFastPath, ContainerInput};
+use super::pairs::{ClassifiedOps, ValueOps, subhistory};
+use super::{FastPathResult, Witness, unseen};
 use crate::model::ContainerOp;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Judges operations sorted by invocation. Returns `None`, which leaves them to the search, when a
-/// value was put twice, when an operation peeked, or when too much depends on which values
-/// indeterminate takes removed.
-pub(super) fn judge<V: Copy + Eq + Hash, R: Rule<V>>(
-    ops: &[Timed<ContainerOp<V>>],
+/// Checks a container history, which must be sorted by invocation. Returns `None` if a value was
+/// put twice, an operation peeked, or the result depends on which values indeterminate takes
+/// removed in a way that needs a search.
+pub(super) fn check<V: Copy + Eq + Hash, R: ContainerFastPath<V>>(
+    ops: &[TimedOp<ContainerOp<V>>],
     with_order: bool,
-) -> Option<Ruling<ContainerOp<V>>> {
-    let parts = Parts::collect(ops)?;
-    let decided = parts.pair(ops).map(|values| {
-        let input = Input {
+) -> Option<FastPathResult<ContainerOp<V>>> {
+    let parts = ClassifiedOps::from_ops(ops)?;
+    let result = parts.match_pairs(ops).map(|values| {
+        let input = ContainerInput {
             ops,
             values: &values,
-            nothing: &parts.nothing,
+            empty_takes: &parts.empty_takes,
             with_order,
-            is_trial: false,
+            is_verdict_only: false,
         };
-        let is_lost = |value: &Value| value.take.is_none();
-        if parts.unseen.is_empty() || !values.iter().any(is_lost) {
+        let is_lost = |value: &ValueOps| value.take.is_none();
+        if parts.indeterminate_takes.is_empty() || !values.iter().any(is_lost) {
             return Some(R::decide(&input));
         }
-        unseen::decide::<V, R>(&input, &parts.unseen)
+        unseen::check::<V, R>(&input, &parts.indeterminate_takes)
     });
-    let decided = match decided {
-        Ok(decided) => decided?,
-        Err(why) => Err(why),
+    let result = match result {
+        Ok(result) => result?,
+        Err(contradiction) => Err(contradiction),
     };
-    Some(match decided {
-        Ok(order) => Ruling::Linearizable(order),
-        Err((kind, concerned)) => Ruling::Impossible(Witness {
+    Some(match result {
+        Ok(order) => FastPathResult::Linearizable(order),
+        Err((kind, involved)) => FastPathResult::NotLinearizable(Witness {
             kind,
-            proof: proof(ops, &concerned),
-            ops: concerned,
+            subhistory: subhistory(ops, &involved),
+            ops: involved,
         }),
     })
 }

@@ -1,41 +1,51 @@
-//! Linearization points of takes that found a container empty.
+//! Finds linearization points for takes that found a container empty.
 
-use super::Kind;
-use super::covers::{Cover, Covers};
-use super::pairs::{Contradiction, Value};
+use super::AnomalyKind;
+use super::covers::{IntervalCover, PresenceInterval};
+use super::pairs::{Contradiction, ValueOps};
 use crate::model::ContainerOp;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// The interval in which each value, by index, is certainly present: from the completion of its put
-/// to the invocation of its take.
-pub(super) fn stays<'a>(values: impl IntoIterator<Item = &'a Value>) -> Covers {
-    let stays = (0..).zip(values).filter(|(_, value)| value.stays());
-    let stays = stays.map(|(what, value)| Cover {
-        from: value.put_ret,
-        until: value.take_call,
-        what,
+/// Returns the intervals in which the values are definitely present: from the completion of the put
+/// to the invocation of the take. Each interval is labeled with the index of its value.
+pub(super) fn presence_intervals<'a>(
+    values: impl IntoIterator<Item = &'a ValueOps>,
+) -> IntervalCover {
+    let present = (0..)
+        .zip(values)
+        .filter(|(_, value)| value.has_presence_interval());
+    let intervals = present.map(|(value_index, value)| PresenceInterval {
+        start: value.put_ret,
+        end: value.take_call,
+        value_index,
     });
-    Covers::new(stays.collect())
+    IntervalCover::new(intervals.collect())
 }
 
-/// The earliest linearization point of each take that found nothing: just after this position no
-/// value is certainly present.
+/// Returns the earliest linearization point of each empty take: the first position in its interval
+/// just after which no value is definitely present.
+///
+/// # Errors
+///
+/// Returns a contradiction if some value is present at every moment of an empty take.
 pub(super) fn linearization_points<V>(
-    values: &[Value],
-    nothing: &[u32],
-    ops: &[Timed<ContainerOp<V>>],
+    values: &[ValueOps],
+    empty_takes: &[u32],
+    ops: &[TimedOp<ContainerOp<V>>],
 ) -> Result<Vec<u32>, Contradiction> {
-    if nothing.is_empty() {
+    if empty_takes.is_empty() {
         return Ok(Vec::new());
     }
-    let stays = stays(values);
-    let place = |find: &u32| {
-        let timed = &ops[*find as usize];
-        stays.free(timed.call, timed.ret).map_err(|chain| {
-            let mut concerned = vec![*find];
-            concerned.extend(chain.iter().flat_map(|at| values[*at as usize].ops()));
-            (Kind::MissedValue, concerned)
-        })
+    let intervals = presence_intervals(values);
+    let find_point = |take: &u32| {
+        let timed = &ops[*take as usize];
+        intervals
+            .first_uncovered(timed.call, timed.ret)
+            .map_err(|chain| {
+                let mut involved = vec![*take];
+                involved.extend(chain.iter().flat_map(|at| values[*at as usize].ops()));
+                (AnomalyKind::MissedValue, involved)
+            })
     };
-    nothing.iter().map(place).collect()
+    empty_takes.iter().map(find_point).collect()
 }

@@ -1,80 +1,86 @@
-//! Last-writer-wins registers: they keep the version with the greatest timestamp.
+//! Fast path for last-writer-wins registers, which keep the version with the greatest timestamp.
 //!
-//! The version never decreases. So a read is linearized after a write of its version, and before
-//! all reads and writes of greater ones. In the order of versions, every operation takes effect as
-//! early as that allows. There is a linearization if and only if none has completed by then.
+//! The stored version never decreases. A read must therefore be linearized after a write of its
+//! version, and before all reads and writes of greater versions. The algorithm visits operations in
+//! version order and gives each the earliest linearization point that these constraints allow. The
+//! history is linearizable if and only if no operation completes before its point.
 //!
-//! Exact, also if versions are written several times; takes `O(n log n)` time and `O(n)` memory for
-//! n operations. A contradiction is always between two operations, together with the writes of
-//! their versions.
+//! The result is exact even if a version is written several times. Takes `O(n log n)` time and
+//! `O(n)` memory for n operations. A witness consists of at most two conflicting operations and the
+//! writes of the versions that they read.
 
 #[cfg(test)]
 mod tests;
 
-use super::{Kind, Ruling, Witness};
-use crate::model::{Stamped, VersionedOp};
-use crate::timed::Timed;
+use super::{AnomalyKind, FastPathResult, Witness};
+use crate::model::{LwwEntry, VersionedOp};
+use crate::timed::TimedOp;
 
-type Op<V> = VersionedOp<Stamped<V>, Option<Stamped<V>>>;
+type Op<V> = VersionedOp<LwwEntry<V>, Option<LwwEntry<V>>>;
 
-/// Judges operations sorted by invocation. Returns `None` if different values were written with one
-/// timestamp, as either may win.
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None` if different values were written with the same timestamp, because either write
+/// may win.
 #[must_use]
-pub(crate) fn judge<V: Copy + Ord>(
-    ops: &[Timed<Op<V>>],
+pub(crate) fn check<V: Copy + Ord>(
+    ops: &[TimedOp<Op<V>>],
     with_order: bool,
-) -> Option<Ruling<Op<V>>> {
+) -> Option<FastPathResult<Op<V>>> {
     let is_relevant = |op: &u32| {
         let timed = &ops[*op as usize];
         matches!(timed.op, VersionedOp::Write(_)) || !timed.is_indeterminate()
     };
     let mut by_version: Vec<u32> = (0..ops.len() as u32).filter(is_relevant).collect();
-    // The writes of a version come first, in the order of invocation.
+    // Within a version, writes sort before reads. The stable sort preserves invocation order.
     by_version.sort_by_key(|op| {
         (
             version(&ops[*op as usize].op),
             is_read(&ops[*op as usize].op),
         )
     });
-    if has_ties(ops, &by_version) {
+    if has_timestamp_tie(ops, &by_version) {
         return None;
     }
-    let mut times: Vec<(u32, usize, u32)> = Vec::with_capacity(by_version.len());
-    let mut lower = Latest::default();
-    let same = |a: &u32, b: &u32| version(&ops[*a as usize].op) == version(&ops[*b as usize].op);
-    for of_version in by_version.chunk_by(same) {
-        let mut latest = lower;
-        for op in of_version {
+    let mut points: Vec<(u32, usize, u32)> = Vec::with_capacity(by_version.len());
+    let mut lower_bound = LowerBound::default();
+    let same_version =
+        |a: &u32, b: &u32| version(&ops[*a as usize].op) == version(&ops[*b as usize].op);
+    for group in by_version.chunk_by(same_version) {
+        let mut latest = lower_bound;
+        for op in group {
             let timed = &ops[*op as usize];
-            let before = match (is_read(&timed.op), version(&timed.op)) {
-                (false, _) => lower,
-                (true, None) => Latest::default(),
-                (true, Some(_)) if is_read(&ops[of_version[0] as usize].op) => {
-                    return Some(impossible(ops, Kind::ThinAir, &[*op]));
+            let bound = match (is_read(&timed.op), version(&timed.op)) {
+                (false, _) => lower_bound,
+                (true, None) => LowerBound::default(),
+                (true, Some(_)) if is_read(&ops[group[0] as usize].op) => {
+                    return Some(not_linearizable(ops, AnomalyKind::ThinAirRead, &[*op]));
                 }
-                (true, Some(_)) => Latest::of(ops, of_version[0], *op).max(lower),
+                (true, Some(_)) => LowerBound::new(ops, group[0], *op).max(lower_bound),
             };
-            if timed.ret < before.call {
-                return Some(too_early(ops, *op, before));
+            if timed.ret < bound.call {
+                return Some(bound_violation(ops, *op, bound));
             }
-            let time = before.call.max(timed.call);
-            times.push((time, times.len(), *op));
+            let time = bound.call.max(timed.call);
+            points.push((time, points.len(), *op));
             if is_read(&timed.op) {
-                latest = latest.max(before).max(Latest::of(ops, *op, *op));
+                latest = latest.max(bound).max(LowerBound::new(ops, *op, *op));
             }
         }
-        lower = latest;
+        lower_bound = latest;
     }
     if !with_order {
-        return Some(Ruling::Linearizable(Vec::new()));
+        return Some(FastPathResult::Linearizable(Vec::new()));
     }
-    times.sort_unstable();
-    let order = times.into_iter().map(|(_, _, op)| op).collect();
-    Some(Ruling::Linearizable(order))
+    points.sort_unstable();
+    let order = points.into_iter().map(|(_, _, op)| op).collect();
+    Some(FastPathResult::Linearizable(order))
 }
 
-/// Whether different versions with one timestamp were written. `by_version` is sorted by version.
-fn has_ties<V: Copy + Ord>(ops: &[Timed<Op<V>>], by_version: &[u32]) -> bool {
+/// Returns whether two different values were written with the same timestamp. `by_version` must be
+/// sorted by version.
+fn has_timestamp_tie<V: Copy + Ord>(ops: &[TimedOp<Op<V>>], by_version: &[u32]) -> bool {
     let written = by_version.iter().map(|op| &ops[*op as usize].op);
     let written = written.filter(|op| !is_read(op)).filter_map(version);
     let mut last = None;
@@ -87,50 +93,67 @@ fn has_ties<V: Copy + Ord>(ops: &[Timed<Op<V>>], by_version: &[u32]) -> bool {
     false
 }
 
-/// A lower bound for linearization points: position `call`, at which the operation `called` was
-/// invoked. `read` observed the version concerned.
+/// A lower bound on linearization points.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Latest {
+struct LowerBound {
+    /// The position at which `invoked_op` was invoked.
     call: u32,
-    called: u32,
+    /// The operation whose invocation sets the bound.
+    invoked_op: u32,
+    /// The read that observed the version from which the bound derives.
     read: u32,
 }
 
-impl Latest {
-    fn of<V>(ops: &[Timed<Op<V>>], called: u32, read: u32) -> Self {
-        let call = ops[called as usize].call;
-        Self { call, called, read }
+impl LowerBound {
+    fn new<V>(ops: &[TimedOp<Op<V>>], invoked_op: u32, read: u32) -> Self {
+        let call = ops[invoked_op as usize].call;
+        Self {
+            call,
+            invoked_op,
+            read,
+        }
     }
 }
 
-/// An operation completed before the invocation of another one that must precede it.
-fn too_early<V: Copy + Ord>(ops: &[Timed<Op<V>>], early: u32, late: Latest) -> Ruling<Op<V>> {
-    let Latest { called, read, .. } = late;
-    match (read == early, called == read) {
-        (true, _) => impossible(ops, Kind::FutureRead, &[read, called]),
-        (_, true) => impossible(ops, Kind::StaleRead, &[read, early]),
-        (_, false) => impossible(ops, Kind::StaleRead, &[read, early, called]),
+/// Reports that operation `early` completed before `late`, the lower bound on its linearization
+/// point.
+fn bound_violation<V: Copy + Ord>(
+    ops: &[TimedOp<Op<V>>],
+    early: u32,
+    late: LowerBound,
+) -> FastPathResult<Op<V>> {
+    let LowerBound {
+        invoked_op, read, ..
+    } = late;
+    match (read == early, invoked_op == read) {
+        (true, _) => not_linearizable(ops, AnomalyKind::FutureRead, &[read, invoked_op]),
+        (_, true) => not_linearizable(ops, AnomalyKind::StaleRead, &[read, early]),
+        (_, false) => not_linearizable(ops, AnomalyKind::StaleRead, &[read, early, invoked_op]),
     }
 }
 
-/// The witness of these operations, with the first writes of what they read.
-fn impossible<V: Copy + Ord>(ops: &[Timed<Op<V>>], kind: Kind, concerned: &[u32]) -> Ruling<Op<V>> {
-    let first_to_write = |op: &u32| {
+/// Builds a witness from the `involved` operations and the first write of each version that they
+/// read.
+fn not_linearizable<V: Copy + Ord>(
+    ops: &[TimedOp<Op<V>>],
+    kind: AnomalyKind,
+    involved: &[u32],
+) -> FastPathResult<Op<V>> {
+    let first_writer = |op: &u32| {
         let read = version(&ops[*op as usize].op)?;
-        let writes = |timed: &Timed<Op<V>>| matches!(timed.op, VersionedOp::Write(v) if v == read);
+        let writes =
+            |timed: &TimedOp<Op<V>>| matches!(timed.op, VersionedOp::Write(v) if v == read);
         ops.iter().position(writes).map(|at| at as u32)
     };
-    let reads = concerned
-        .iter()
-        .filter(|op| is_read(&ops[**op as usize].op));
-    let mut all: Vec<u32> = reads.filter_map(first_to_write).collect();
-    all.extend(concerned);
+    let reads = involved.iter().filter(|op| is_read(&ops[**op as usize].op));
+    let mut all: Vec<u32> = reads.filter_map(first_writer).collect();
+    all.extend(involved);
     all.sort_unstable();
     all.dedup();
-    Ruling::Impossible(Witness {
+    FastPathResult::NotLinearizable(Witness {
         kind,
-        ops: concerned.to_vec(),
-        proof: all.iter().map(|op| ops[*op as usize].clone()).collect(),
+        ops: involved.to_vec(),
+        subhistory: all.iter().map(|op| ops[*op as usize].clone()).collect(),
     })
 }
 
@@ -138,8 +161,9 @@ fn is_read<V>(op: &Op<V>) -> bool {
     matches!(op, VersionedOp::Read(_))
 }
 
-/// The version that an operation writes or reads. `None` is less than any other.
-fn version<V: Copy>(op: &Op<V>) -> Option<Stamped<V>> {
+/// Returns the version that `op` writes or reads. `None` is the initial state and sorts before
+/// every version.
+fn version<V: Copy>(op: &Op<V>) -> Option<LwwEntry<V>> {
     match *op {
         VersionedOp::Write(version) => Some(version),
         VersionedOp::Read(found) => found,

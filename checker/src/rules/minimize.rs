@@ -1,32 +1,36 @@
-//! The smallest witness of a contradiction.
+//! Minimizes the witnesses of fast paths with delta debugging.
 
 use super::Witness;
 use crate::budget::Budget;
 use crate::delta_debug::delta_debug;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Maximum number of steps to find it: a tenth of a second.
-const STEPS: u64 = 10_000_000;
+/// The step budget for one minimization, roughly 100 ms.
+const MAX_STEPS: u64 = 10_000_000;
 
-/// Items that still fail by themselves, and of which none can be left out.
-pub(super) fn minimal<T: Clone>(items: Vec<T>, fails: impl Fn(&[T]) -> bool) -> Vec<T> {
-    Budget::AMPLE.share(STEPS, |budget| delta_debug(items, budget, fails))
+/// Shrinks `items` to a subset that still `fails`. Unless the step budget runs out, no single item
+/// can be removed from the result.
+pub(super) fn minimize<T: Clone>(items: Vec<T>, fails: impl Fn(&[T]) -> bool) -> Vec<T> {
+    Budget::DEFAULT.with_step_limit(MAX_STEPS, |budget| delta_debug(items, budget, fails))
 }
 
 impl<O: Clone> Witness<O> {
-    /// The witness of as few operations as possible, of `some` among `all`. `contradicted` finds a
-    /// contradiction between fewer of them, if one is left that is independent of the others.
-    pub(super) fn least(
-        all: &[Timed<O>],
-        some: Vec<Timed<O>>,
-        contradicted: impl Fn(&[Timed<O>]) -> Option<Self>,
+    /// Shrinks `candidates`, a subset of `all`, to a minimal witness whose operation indices refer
+    /// to `all`.
+    ///
+    /// `find_witness` returns a witness for a subset if the subset is contradictory regardless of
+    /// the omitted operations. Returns `None` if no such subset is found.
+    pub(super) fn from_candidates(
+        all: &[TimedOp<O>],
+        candidates: Vec<TimedOp<O>>,
+        find_witness: impl Fn(&[TimedOp<O>]) -> Option<Self>,
     ) -> Option<Self> {
-        let kept = minimal(some, |fewer| contradicted(fewer).is_some());
-        let mut least = contradicted(&kept)?;
-        for op in &mut least.ops {
+        let kept = minimize(candidates, |subset| find_witness(subset).is_some());
+        let mut witness = find_witness(&kept)?;
+        for op in &mut witness.ops {
             let call = kept[*op as usize].call;
             *op = all.partition_point(|timed| timed.call < call) as u32;
         }
-        Some(least)
+        Some(witness)
     }
 }

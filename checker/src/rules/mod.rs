@@ -1,10 +1,9 @@
-//! Exact rules that decide linearizability in near-linear time, where a history allows it: mostly
-//! because every value is written once, so that reads-from edges are known.
+//! Fast paths: exact decision procedures that check linearizability in near-linear time. Most
+//! require that every value is written only once, so that the reads-from relation is known.
 //!
-//! A rule returns `None` when it does not apply, which leaves the history to [`crate::search`].
-//! Every result has a proof that is independent of the rule: a linearization that
-//! [`crate::search::verify`] accepts, or a witness, a few operations that are not linearizable by
-//! themselves.
+//! A fast path returns `None` if it does not apply, and the caller falls back to [`crate::search`].
+//! Every result can be verified independently. It is either a linearization that
+//! [`crate::search::verify`] accepts, or a witness: a small subhistory that is not linearizable.
 
 #[cfg(test)]
 mod agreement;
@@ -33,106 +32,107 @@ mod soonest;
 pub(crate) mod stack;
 mod unseen;
 
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// The result of a rule.
+/// The result of a fast path.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ruling<O> {
-    /// There is a linearization: this one, if it was requested.
+pub enum FastPathResult<O> {
+    /// The history is linearizable. Holds the operation indices in linearization order if they were
+    /// requested, and is empty otherwise.
     Linearizable(Vec<u32>),
-    /// There is none, because of this witness.
-    Impossible(Witness<O>),
+    /// The history is not linearizable, as the witness shows.
+    NotLinearizable(Witness<O>),
 }
 
-/// A few operations that cannot be linearized, whatever else happened.
+/// A small set of operations that cannot be linearized, regardless of the rest of the history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Witness<O> {
-    /// The anomaly.
-    pub kind: Kind,
-    /// The operations concerned, by number, those that contradict each other first.
+    /// The type of anomaly.
+    pub kind: AnomalyKind,
+    /// The indices of the operations involved. The conflicting operations come first.
     pub ops: Vec<u32>,
-    /// These operations, and those that they depend on: a history that is not linearizable by
-    /// itself. Some operations are less constrained than in the whole history.
-    pub proof: Vec<Timed<O>>,
+    /// A self-contained, non-linearizable history: these operations and those that they depend on.
+    /// Some operations may be less constrained than in the full history.
+    pub subhistory: Vec<TimedOp<O>>,
 }
 
-/// Anomalies that make a history impossible.
+/// An anomaly that makes a history non-linearizable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Kind {
-    /// A value was read that was never written.
-    ThinAir,
-    /// A value was read before its write was invoked.
+pub enum AnomalyKind {
+    /// A read returned a value that was never written.
+    ThinAirRead,
+    /// A read returned a value before its write was invoked.
     FutureRead,
-    /// A value was read, overwritten, and read again.
+    /// A read returned an older state than an earlier operation had established.
     StaleRead,
-    /// A value was read that had certainly been overwritten, whatever the order of the rest.
-    Overwritten,
-    /// Two reads each miss a value that the other one has.
+    /// A read returned a value that is overwritten in every possible order of the other operations.
+    OverwrittenRead,
+    /// Each of two reads misses a value that the other one observed.
     LongFork,
-    /// Two compare-and-sets succeeded on the same value, which was written once.
+    /// Two compare-and-set operations succeeded on the same value, which was written only once.
     DoubleCas,
-    /// A value was taken that was never put.
-    NeverPut,
+    /// A take returned a value that was never put.
+    UnexpectedValue,
     /// A value was taken more often than it was put.
-    TakenTwice,
-    /// A value was taken before it was put.
-    TakenEarly,
+    DuplicateTake,
+    /// A take completed before the put of its value was invoked.
+    TakeBeforePut,
     /// Values were taken or read in the wrong order.
     OutOfOrder,
-    /// A value that was put was never taken, but another one was that cannot have overtaken it.
+    /// A value was never taken, although a value that must come out after it was.
     LostValue,
-    /// Nothing was found although a value was certainly present.
+    /// An operation did not observe a value that was definitely present.
     MissedValue,
-    /// A counter read returned less than had certainly been added.
+    /// A counter read returned less than its lower bound.
     MissedAdd,
-    /// A counter read returned more than can have been added.
+    /// A counter read returned more than its upper bound.
     PhantomAdd,
-    /// A value was taken although a greater one was certainly present.
-    NotGreatest,
-    /// A lock had more holders at once than permits.
+    /// A priority queue returned a value while a greater one was definitely present.
+    PriorityViolation,
+    /// A lock had more concurrent holders than permits.
     TooManyHolders,
     /// A process released a lock that it did not hold.
-    ReleasedUnheld,
+    ReleaseWithoutAcquire,
     /// A lock was acquired with a fencing token that is not greater than an earlier one.
-    TokenBackwards,
+    NonMonotonicToken,
     /// Two values have the same offset in a log.
-    SamePlace,
+    DuplicateOffset,
     /// A value that was appended once has two offsets in a log.
-    TwoPlaces,
-    /// More values precede one in a log than were ever appended.
-    TooFar,
-    /// A value was seen after its removal.
+    InconsistentOffsets,
+    /// A log offset implies more preceding values than were ever appended.
+    OffsetOutOfRange,
+    /// A value was observed after its removal.
     SeenAfterRemoval,
-    /// Compare-and-sets depend on each other in a cycle.
+    /// Compare-and-set operations depend on each other in a cycle.
     CasCycle,
 }
 
-impl Kind {
-    /// The name in reports.
+impl AnomalyKind {
+    /// Returns the name used in reports, such as `stale-read`.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
-            Self::ThinAir => "thin-air-read",
+            Self::ThinAirRead => "thin-air-read",
             Self::FutureRead => "future-read",
-            Self::StaleRead | Self::Overwritten => "stale-read",
+            Self::StaleRead | Self::OverwrittenRead => "stale-read",
             Self::LongFork => "long-fork",
             Self::DoubleCas => "double-cas",
             Self::CasCycle => "cas-cycle",
-            Self::NeverPut => "never-put",
-            Self::TakenTwice => "taken-twice",
-            Self::TakenEarly => "taken-early",
+            Self::UnexpectedValue => "never-put",
+            Self::DuplicateTake => "taken-twice",
+            Self::TakeBeforePut => "taken-early",
             Self::OutOfOrder => "out-of-order",
             Self::LostValue => "lost-value",
             Self::MissedValue => "missed-value",
             Self::MissedAdd => "missed-add",
             Self::PhantomAdd => "phantom-add",
-            Self::NotGreatest => "not-greatest",
+            Self::PriorityViolation => "not-greatest",
             Self::TooManyHolders => "too-many-holders",
-            Self::ReleasedUnheld => "released-unheld",
-            Self::TokenBackwards => "token-backwards",
-            Self::SamePlace => "same-place",
-            Self::TwoPlaces => "two-places",
-            Self::TooFar => "too-far",
+            Self::ReleaseWithoutAcquire => "released-unheld",
+            Self::NonMonotonicToken => "token-backwards",
+            Self::DuplicateOffset => "same-place",
+            Self::InconsistentOffsets => "two-places",
+            Self::OffsetOutOfRange => "too-far",
             Self::SeenAfterRemoval => "seen-after-removal",
         }
     }

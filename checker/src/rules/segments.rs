@@ -1,34 +1,40 @@
-//! Segments of time, within which no interval begins or ends.
+//! Coordinate compression: splits time into segments at the endpoints of intervals.
 
-/// The segments between some positions.
+/// A partition of time into consecutive segments. A set of n boundaries gives n + 1 segments.
 pub(super) struct Segments {
-    /// The boundaries between segments, in order.
-    ends: Vec<u32>,
+    /// The boundaries between segments, sorted and distinct.
+    boundaries: Vec<u32>,
 }
 
 impl Segments {
-    pub(super) fn between(mut positions: Vec<u32>) -> Self {
+    /// Splits time at `positions`, which may be unsorted and contain duplicates.
+    pub(super) fn from_boundaries(mut positions: Vec<u32>) -> Self {
         positions.sort_unstable();
         positions.dedup();
-        Self { ends: positions }
+        Self {
+            boundaries: positions,
+        }
     }
 
+    /// Returns the number of segments.
     pub(super) fn count(&self) -> usize {
-        self.ends.len() + 1
+        self.boundaries.len() + 1
     }
 
-    /// The segment of the moment just after a position.
-    pub(super) fn at(&self, position: u32) -> usize {
-        self.ends.partition_point(|end| *end <= position)
+    /// Returns the index of the segment that contains the instant just after `position`.
+    pub(super) fn locate(&self, position: u32) -> usize {
+        self.boundaries.partition_point(|end| *end <= position)
     }
 
-    /// The position just after which a segment begins.
-    pub(super) fn first(&self, segment: usize) -> u32 {
-        segment.checked_sub(1).map_or(0, |before| self.ends[before])
+    /// Returns the first position of `segment`. The segment starts just after it.
+    pub(super) fn first_position(&self, segment: usize) -> u32 {
+        segment
+            .checked_sub(1)
+            .map_or(0, |before| self.boundaries[before])
     }
 
-    /// The position just after which a segment between positions has its last moment.
-    pub(super) fn last(&self, segment: usize) -> u32 {
-        self.ends[segment] - 1
+    /// Returns the last position of `segment`. Panics for the final segment, which is unbounded.
+    pub(super) fn last_position(&self, segment: usize) -> u32 {
+        self.boundaries[segment] - 1
     }
 }

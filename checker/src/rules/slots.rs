@@ -1,70 +1,78 @@
-//! Assigns operations to consecutive slots, each with a time interval.
+//! Greedily assigns operations to a sequence of slots, each of which has a time interval.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Operations by slot, as far as they can be assigned.
-pub(super) struct Row {
+/// The operations assigned to the longest prefix of slots that could be filled.
+pub(super) struct SlotAssignment {
     pub(super) ops: Vec<u32>,
-    /// Why the next slot has no operation, if it needs one.
-    pub(super) stuck: Option<Stuck>,
+    /// The reason why the assignment failed at the next slot, or `None` if it succeeded.
+    pub(super) failure: Option<SlotError>,
 }
 
-/// Why a slot cannot be filled.
+/// The reason why a slot cannot be filled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stuck {
-    /// All operations invoked by then have earlier slots.
-    Nothing,
-    /// An operation completed before this slot was free, and there is no earlier one for it: all
-    /// slots before this one are full, the first of them since before it and the others were
-    /// invoked.
-    TooLate {
-        /// The operation.
+pub(super) enum SlotError {
+    /// Every operation invoked in time for the slot is already assigned to an earlier one.
+    NoCandidate,
+    /// An operation completed before the slot's interval starts, and no earlier slot is available.
+    /// The first `full` slots ended before it was invoked, and the rest hold operations that also
+    /// completed too early for this slot.
+    DeadlineMissed {
+        /// The operation that has no slot.
         op: u32,
-        /// Number of slots that were full by then.
+        /// The number of leading slots that were already closed when the competing operations were
+        /// invoked.
         full: usize,
     },
 }
 
-/// Assigns to each slot the operation that completed first, of those that were invoked and have no
-/// slot (Glover, *Maximum matching in a convex bipartite graph*, 1967).
+/// Assigns to each slot the operation that completed first among the unassigned ones invoked in
+/// time (Glover, *Maximum matching in a convex bipartite graph*, 1967).
 ///
-/// A slot is filled after an invocation and before a completion; neither is earlier than for the
-/// slot before. The first `needed` slots must be filled, and every completed operation must have
-/// one. `candidates` are in the order of invocation.
+/// `times` holds the `(after, before)` interval of each slot, and both bounds must be
+/// non-decreasing. `candidates` must be in invocation order. The assignment fails if one of the
+/// first `needed` slots cannot be filled, or if a completed operation misses its last possible
+/// slot.
 pub(super) fn fill<O>(
-    ops: &[Timed<O>],
+    ops: &[TimedOp<O>],
     candidates: &[u32],
     times: &[(u32, u32)],
     needed: usize,
-) -> Row {
+) -> SlotAssignment {
     let mut candidates = candidates.iter().copied().peekable();
-    let mut begun = BinaryHeap::new();
-    let mut row = Row {
+    let mut invoked = BinaryHeap::new();
+    let mut assignment = SlotAssignment {
         ops: Vec::new(),
-        stuck: None,
+        failure: None,
     };
-    for (place, (after, before)) in times.iter().enumerate() {
+    for (slot, (after, before)) in times.iter().enumerate() {
         while let Some(op) = candidates.next_if(|op| ops[*op as usize].call < *before) {
-            begun.push(Reverse((ops[op as usize].ret, op)));
+            invoked.push(Reverse((ops[op as usize].ret, op)));
         }
-        let next = begun.pop().map(|Reverse((_, op))| op);
-        let is_needed = place < needed;
+        let next = invoked.pop().map(|Reverse((_, op))| op);
+        let is_needed = slot < needed;
         match next {
             Some(op) if ops[op as usize].ret < *after => {
-                let is_free = |other: &u32| ops[*other as usize].ret >= *after;
-                let full = row.ops.iter().rposition(is_free).map_or(0, |last| last + 1);
-                row.stuck = Some(Stuck::TooLate { op, full });
+                let fits_slot = |other: &u32| ops[*other as usize].ret >= *after;
+                let full = assignment
+                    .ops
+                    .iter()
+                    .rposition(fits_slot)
+                    .map_or(0, |last| last + 1);
+                assignment.failure = Some(SlotError::DeadlineMissed { op, full });
                 break;
             }
-            Some(op) if is_needed || !ops[op as usize].is_indeterminate() => row.ops.push(op),
+            Some(op) if is_needed || !ops[op as usize].is_indeterminate() => {
+                assignment.ops.push(op)
+            }
             _ => {
-                row.stuck = is_needed.then_some(Stuck::Nothing);
+                assignment.failure = is_needed.then_some(SlotError::NoCandidate);
                 break;
             }
         }
     }
-    row
+    assignment
 }

@@ -1,4 +1,4 @@
-//! Results of checks, as they appear in documents.
+//! The serializable result of a check, and the anomalies that it reports.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::Verdict;
-use crate::run::{Findings, Operation};
+use crate::run::{AnomalyCollector, Operation};
 
-/// Named measurements of a check; ordered so that documents are reproducible.
-type Figures = BTreeMap<String, Value>;
+/// Named statistics of a check. The map is sorted so that serialized output is deterministic.
+type CheckStats = BTreeMap<String, Value>;
 
 /// The result of one check.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -26,7 +26,7 @@ pub struct CheckResult {
     pub anomalies: Vec<Anomaly>,
     /// Measurements that do not affect the verdict.
     #[serde(default)]
-    pub figures: Figures,
+    pub figures: CheckStats,
 }
 
 /// One anomaly and its evidence.
@@ -50,7 +50,7 @@ pub struct Anomaly {
 }
 
 impl Anomaly {
-    /// An anomaly without evidence yet.
+    /// Creates an anomaly that refers to no operations, messages or nodes.
     #[must_use]
     pub fn new(kind: &str, summary: impl Into<String>) -> Self {
         Self {
@@ -62,7 +62,7 @@ impl Anomaly {
         }
     }
 
-    /// Adds an operation, its messages and its node.
+    /// Adds `op`, its messages and its node to the evidence.
     #[must_use]
     pub fn with_op(mut self, op: &Operation) -> Self {
         self.ops.push(op.invocation.index);
@@ -75,10 +75,11 @@ impl Anomaly {
 }
 
 impl CheckResult {
-    /// Maximum number of anomalies that a check keeps; its summary counts the others.
+    /// The maximum number of anomalies that a result keeps. The summary still counts those that are
+    /// dropped.
     pub const MAX_ANOMALIES: usize = 20;
 
-    /// A check that passed.
+    /// Creates the result of a check that passed.
     #[must_use]
     pub fn valid(name: &str, summary: impl Into<String>) -> Self {
         Self {
@@ -86,11 +87,11 @@ impl CheckResult {
             verdict: Verdict::Valid,
             summary: summary.into(),
             anomalies: Vec::new(),
-            figures: Figures::new(),
+            figures: CheckStats::new(),
         }
     }
 
-    /// A check that could not decide.
+    /// Creates the result of an inconclusive check.
     #[must_use]
     pub fn unknown(name: &str, summary: impl Into<String>) -> Self {
         Self {
@@ -99,7 +100,7 @@ impl CheckResult {
         }
     }
 
-    /// A check that found violations.
+    /// Creates the result of a check that found violations.
     #[must_use]
     pub fn invalid(name: &str, summary: impl Into<String>, anomalies: Vec<Anomaly>) -> Self {
         Self {
@@ -109,51 +110,54 @@ impl CheckResult {
         }
     }
 
-    /// Invalid with these anomalies, or valid with the given sentence when there are none. The
-    /// summary of an invalid result is its first anomaly and how many more there are.
+    /// Creates an invalid result from `anomalies`, or a valid result with `valid_summary` if there
+    /// are none. The summary of an invalid result describes the first anomaly and counts the
+    /// others.
     #[must_use]
-    pub fn from_anomalies(name: &str, anomalies: Vec<Anomaly>, otherwise: &str) -> Self {
-        Findings::from(anomalies).into_result(name, otherwise)
+    pub fn from_anomalies(name: &str, anomalies: Vec<Anomaly>, valid_summary: &str) -> Self {
+        AnomalyCollector::from(anomalies).into_result(name, valid_summary)
     }
 
-    /// A check that looked at nothing has tested nothing: then a valid result becomes unknown, and
-    /// says what there was none of, such as "no merge was answered".
+    /// Downgrades a valid result to unknown if `checked_count` is 0, so that a check cannot pass
+    /// vacuously. `reason` says what was missing, such as "no merge was answered".
     #[must_use]
-    pub fn if_tested(self, seen: u64, lacking: &str) -> Self {
-        if seen > 0 || self.verdict != Verdict::Valid {
+    pub fn require_coverage(self, checked_count: u64, reason: &str) -> Self {
+        if checked_count > 0 || self.verdict != Verdict::Valid {
             return self;
         }
         Self {
             verdict: Verdict::Unknown,
-            summary: not_tested(lacking),
+            summary: not_tested_summary(reason),
             ..self
         }
     }
 
-    /// Appends a sentence to the summary of an anomaly, and to its copy in the check's summary.
+    /// Appends `message` to the summary of the anomaly at index `anomaly`. For the first anomaly,
+    /// also updates the check's summary, which quotes it.
     ///
     /// # Panics
-    /// If there is no anomaly at this position.
-    pub fn extend_summary(&mut self, anomaly: usize, sentence: &str) {
+    ///
+    /// Panics if the index is out of bounds.
+    pub fn extend_summary(&mut self, anomaly: usize, message: &str) {
         let summary = &mut self.anomalies[anomaly].summary;
-        let extended = format!("{summary} {sentence}");
+        let extended = format!("{summary} {message}");
         if anomaly == 0 {
             self.summary = self.summary.replacen(&*summary, &extended, 1);
         }
         *summary = extended;
     }
 
-    /// Adds a figure.
+    /// Adds a named statistic, replacing any with the same name.
     #[must_use]
-    pub fn with_figure(mut self, name: &str, value: impl Into<Value>) -> Self {
+    pub fn with_stat(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.figures.insert(name.to_owned(), value.into());
         self
     }
 }
 
-/// Explains that a check had nothing to look at.
-pub(crate) fn not_tested(lacking: &str) -> String {
-    format!("Not tested: {lacking}. Try a longer run or a higher rate.")
+/// Formats the summary of a check that had nothing to examine. `reason` says what was missing.
+pub(crate) fn not_tested_summary(reason: &str) -> String {
+    format!("Not tested: {reason}. Try a longer run or a higher rate.")
 }
 
 #[cfg(test)]
@@ -161,14 +165,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_check_that_saw_nothing_is_unknown() {
-        let judged = |result: CheckResult| result.if_tested(0, "no add was answered").verdict;
-        assert_eq!(judged(CheckResult::valid("a", "")), Verdict::Unknown);
+    fn vacuous_pass_becomes_unknown() {
+        let verdict =
+            |result: CheckResult| result.require_coverage(0, "no add was answered").verdict;
+        assert_eq!(verdict(CheckResult::valid("a", "")), Verdict::Unknown);
         assert_eq!(
-            judged(CheckResult::invalid("a", "", vec![])),
+            verdict(CheckResult::invalid("a", "", vec![])),
             Verdict::Invalid
         );
-        let seen = CheckResult::valid("a", "all is well").if_tested(1, "");
+        let seen = CheckResult::valid("a", "all is well").require_coverage(1, "");
         assert_eq!(seen, CheckResult::valid("a", "all is well"));
     }
 }

@@ -1,114 +1,125 @@
-//! Violations as a check finds them: counted all, kept the first few.
+//! Collects the anomalies of a check, counting all of them but keeping only the first few.
 
 use crate::run::{Anomaly, CheckResult};
 
-/// Minimum number of violations of each kind that are kept.
-const SHARE: usize = 3;
+/// The number of anomalies reserved for each kind, so that a frequent kind cannot crowd out a rare
+/// one.
+const MIN_KEPT_PER_KIND: usize = 3;
 
-/// Violations in the order in which they are reported. A broken node can cause millions; only the
-/// first few of each kind are built, and [`CheckResult::MAX_ANOMALIES`] are kept in all.
+/// A bounded collection of anomalies, in reporting order. A faulty node can cause millions of
+/// anomalies. All are counted, but only the first few of each kind are stored, and at most
+/// [`CheckResult::MAX_ANOMALIES`] are reported.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Findings<T = Anomaly> {
-    /// Kind by kind, the most telling one first.
-    parts: Vec<Vec<T>>,
+pub struct AnomalyCollector<T = Anomaly> {
+    /// The stored anomalies grouped by kind, with the most informative kind first.
+    groups: Vec<Vec<T>>,
     count: u64,
 }
 
-impl<T> Default for Findings<T> {
+impl<T> Default for AnomalyCollector<T> {
     fn default() -> Self {
         Self {
-            parts: Vec::new(),
+            groups: Vec::new(),
             count: 0,
         }
     }
 }
 
-impl<T> Findings<T> {
-    /// None yet.
+impl<T> AnomalyCollector<T> {
+    /// Creates an empty collector.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Counts a violation, and builds it if it may be kept.
-    pub fn add(&mut self, violation: impl FnOnce() -> T) {
+    /// Counts an anomaly and adds it to the last group. Calls `build` only if that group is not yet
+    /// full.
+    pub fn push_with(&mut self, build: impl FnOnce() -> T) {
         self.count += 1;
-        if self.parts.is_empty() {
-            self.parts.push(Vec::new());
+        if self.groups.is_empty() {
+            self.groups.push(Vec::new());
         }
-        if let Some(part) = self.parts.last_mut()
-            && part.len() < CheckResult::MAX_ANOMALIES
+        if let Some(group) = self.groups.last_mut()
+            && group.len() < CheckResult::MAX_ANOMALIES
         {
-            part.push(violation());
+            group.push(build());
         }
     }
 
-    /// Whether there are none.
+    /// Returns whether no anomalies were counted.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// These, and after them others of a less telling kind.
+    /// Appends the anomalies of `lower_priority`, which are reported after those of `self`.
     #[must_use]
-    pub fn then(mut self, less_telling: Self) -> Self {
-        self.count += less_telling.count;
-        self.parts.extend(less_telling.parts);
+    pub fn chain(mut self, lower_priority: Self) -> Self {
+        self.count += lower_priority.count;
+        self.groups.extend(lower_priority.groups);
         self
     }
 
-    /// Total number of violations, including those that are not kept.
+    /// Returns the total number of anomalies, including those that were not stored.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// The first few of each kind, and then of the most telling kinds as many as fit.
-    pub(crate) fn into_kept(self) -> Vec<T> {
-        let shares = self.parts.iter().map(|part| part.len().min(SHARE));
-        let mut room = CheckResult::MAX_ANOMALIES.saturating_sub(shares.sum());
+    /// Returns the anomalies to report. Each kind gets a minimum share, and the remaining capacity
+    /// goes to the most informative kinds.
+    pub(crate) fn into_vec(self) -> Vec<T> {
+        let shares = self
+            .groups
+            .iter()
+            .map(|group| group.len().min(MIN_KEPT_PER_KIND));
+        let mut capacity = CheckResult::MAX_ANOMALIES.saturating_sub(shares.sum());
         let mut kept = Vec::new();
-        for mut part in self.parts {
-            let more = part.len().saturating_sub(SHARE).min(room);
-            room -= more;
-            part.truncate(SHARE + more);
-            kept.extend(part);
+        for mut group in self.groups {
+            let extra = group.len().saturating_sub(MIN_KEPT_PER_KIND).min(capacity);
+            capacity -= extra;
+            group.truncate(MIN_KEPT_PER_KIND + extra);
+            kept.extend(group);
         }
         kept.truncate(CheckResult::MAX_ANOMALIES);
         kept
     }
 }
 
-impl Findings {
-    /// Counts a violation that is already built and files it with others of its type; types are in
-    /// the order in which they were first seen.
-    pub fn note(&mut self, anomaly: Anomaly) {
+impl AnomalyCollector {
+    /// Counts `anomaly` and adds it to the group of its kind, unless that group is full. Kinds are
+    /// reported in order of first occurrence.
+    pub fn push(&mut self, anomaly: Anomaly) {
         self.count += 1;
-        let is_alike =
-            |part: &&mut Vec<Anomaly>| part.first().is_some_and(|first| first.kind == anomaly.kind);
-        match self.parts.iter_mut().find(is_alike) {
-            Some(part) if part.len() < CheckResult::MAX_ANOMALIES => part.push(anomaly),
+        let is_same_kind = |group: &&mut Vec<Anomaly>| {
+            group
+                .first()
+                .is_some_and(|first| first.kind == anomaly.kind)
+        };
+        match self.groups.iter_mut().find(is_same_kind) {
+            Some(group) if group.len() < CheckResult::MAX_ANOMALIES => group.push(anomaly),
             Some(_) => {}
-            None => self.parts.push(vec![anomaly]),
+            None => self.groups.push(vec![anomaly]),
         }
     }
 
-    /// These anomalies, which represent a greater number.
-    pub(crate) fn counted(anomalies: Vec<Anomaly>, count: u64) -> Self {
+    /// Creates a collector that stores `anomalies` as a sample of `count` anomalies in total.
+    pub(crate) fn from_sample(anomalies: Vec<Anomaly>, count: u64) -> Self {
         Self {
-            parts: vec![anomalies],
+            groups: vec![anomalies],
             count,
         }
     }
 
-    /// The check's result: invalid with these, or valid with the given sentence when there are
-    /// none. The summary of an invalid result is its first anomaly and how many more there are.
+    /// Converts the anomalies into an invalid result, or into a valid result with `valid_summary`
+    /// if there are none. The summary of an invalid result describes the first anomaly and counts
+    /// the others.
     #[must_use]
-    pub fn into_result(self, name: &str, otherwise: &str) -> CheckResult {
+    pub fn into_result(self, name: &str, valid_summary: &str) -> CheckResult {
         let count = self.count;
-        let kept = self.into_kept();
+        let kept = self.into_vec();
         let Some(first) = kept.first() else {
-            return CheckResult::valid(name, otherwise);
+            return CheckResult::valid(name, valid_summary);
         };
         let summary = match count {
             1 => first.summary.clone(),
@@ -119,18 +130,18 @@ impl Findings {
     }
 }
 
-impl Extend<Anomaly> for Findings {
+impl Extend<Anomaly> for AnomalyCollector {
     fn extend<I: IntoIterator<Item = Anomaly>>(&mut self, anomalies: I) {
         for anomaly in anomalies {
-            self.note(anomaly);
+            self.push(anomaly);
         }
     }
 }
 
-impl From<Vec<Anomaly>> for Findings {
+impl From<Vec<Anomaly>> for AnomalyCollector {
     fn from(anomalies: Vec<Anomaly>) -> Self {
         let count = anomalies.len() as u64;
-        Self::counted(anomalies, count)
+        Self::from_sample(anomalies, count)
     }
 }
 
@@ -140,24 +151,24 @@ mod tests {
     use crate::Verdict;
 
     #[test]
-    fn all_are_counted_and_the_first_few_kept() {
-        let mut findings = Findings::new();
+    fn counts_all_anomalies_but_keeps_a_limited_number() {
+        let mut collector = AnomalyCollector::new();
         for n in 0..50 {
-            findings.add(|| Anomaly::new("odd", format!("number {n}")));
+            collector.push_with(|| Anomaly::new("odd", format!("number {n}")));
         }
-        let result = findings.into_result("odds", "none");
+        let result = collector.into_result("odds", "none");
         assert_eq!(result.verdict, Verdict::Invalid);
         assert_eq!(result.summary, "number 0 (49 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
     }
 
     #[test]
-    fn a_frequent_type_does_not_hide_a_rare_one() {
-        let mut findings = Findings::new();
-        findings.extend((0..50).map(|n| Anomaly::new("odd", format!("number {n}"))));
-        findings.note(Anomaly::new("rare", "one"));
-        assert_eq!(findings.count(), 51);
-        let result = findings.into_result("odds", "none");
+    fn frequent_kind_does_not_hide_rare_kind() {
+        let mut collector = AnomalyCollector::new();
+        collector.extend((0..50).map(|n| Anomaly::new("odd", format!("number {n}"))));
+        collector.push(Anomaly::new("rare", "one"));
+        assert_eq!(collector.count(), 51);
+        let result = collector.into_result("odds", "none");
         assert_eq!(result.summary, "number 0 (50 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
         assert_eq!(
@@ -167,18 +178,21 @@ mod tests {
     }
 
     #[test]
-    fn what_one_kind_leaves_is_room_for_the_next() {
-        let mut findings = Findings::new();
+    fn unused_capacity_goes_to_next_kind() {
+        let mut collector = AnomalyCollector::new();
         for (kind, count) in [("few", 10), ("many", 90), ("one", 1)] {
-            findings.extend((0..count).map(|_| Anomaly::new(kind, "")));
+            collector.extend((0..count).map(|_| Anomaly::new(kind, "")));
         }
-        let result = findings.into_result("odds", "none");
-        let of = |kind: &str| result.anomalies.iter().filter(|a| a.kind == kind).count();
-        assert_eq!((of("few"), of("many"), of("one")), (10, 9, 1));
+        let result = collector.into_result("odds", "none");
+        let count_kind = |kind: &str| result.anomalies.iter().filter(|a| a.kind == kind).count();
+        assert_eq!(
+            (count_kind("few"), count_kind("many"), count_kind("one")),
+            (10, 9, 1)
+        );
     }
 
     #[test]
-    fn anomalies_that_are_known_already_are_findings() {
+    fn from_anomalies_sets_verdict_and_summary() {
         let result = CheckResult::from_anomalies("odds", vec![Anomaly::new("odd", "3")], "none");
         assert_eq!((result.verdict, &*result.summary), (Verdict::Invalid, "3"));
         let result = CheckResult::from_anomalies("odds", Vec::new(), "none");
@@ -186,23 +200,28 @@ mod tests {
     }
 
     #[test]
-    fn no_findings_are_a_pass() {
-        let result = Findings::new().into_result("odds", "All are even.");
+    fn empty_collector_gives_valid_result() {
+        let result = AnomalyCollector::new().into_result("odds", "All are even.");
         assert_eq!(result, CheckResult::valid("odds", "All are even."));
     }
 
     #[test]
-    fn many_of_one_kind_do_not_hide_the_others() {
+    fn chained_collectors_each_keep_their_share() {
         let many = |kind: &str, n: u64| {
-            let mut findings = Findings::new();
-            (0..n).for_each(|_| findings.add(|| Anomaly::new(kind, "")));
-            findings
+            let mut collector = AnomalyCollector::new();
+            (0..n).for_each(|_| collector.push_with(|| Anomaly::new(kind, "")));
+            collector
         };
-        let findings = many("lost", 90).then(many("odd", 1)).then(many("late", 90));
-        let result = findings.into_result("odds", "none");
+        let collector = many("lost", 90)
+            .chain(many("odd", 1))
+            .chain(many("late", 90));
+        let result = collector.into_result("odds", "none");
         let kinds: Vec<&str> = result.anomalies.iter().map(|a| a.kind.as_str()).collect();
         assert_eq!(kinds.len(), CheckResult::MAX_ANOMALIES);
-        let of = |kind: &str| kinds.iter().filter(|k| **k == kind).count();
-        assert_eq!((of("lost"), of("odd"), of("late")), (16, 1, 3));
+        let count_kind = |kind: &str| kinds.iter().filter(|k| **k == kind).count();
+        assert_eq!(
+            (count_kind("lost"), count_kind("odd"), count_kind("late")),
+            (16, 1, 3)
+        );
     }
 }

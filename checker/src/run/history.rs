@@ -1,109 +1,110 @@
-//! Operations as they were invoked and completed, and their lines in `history.jsonl`.
+//! Invocations and completions of client operations, and their representation in `history.jsonl`.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::EventKind;
 
-/// The beginning of an operation.
+/// The event that starts an operation.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Invocation {
-    /// Position of this event in the history; identifies the operation in evidence.
+    /// The 0-based index of this event in the history. Anomalies use it to refer to the operation.
     pub index: u64,
-    /// When, in nanoseconds since the run began.
+    /// The time of the invocation, in nanoseconds since the start of the run.
     pub time_ns: u64,
-    /// The logical process. It has at most one open operation; after an indeterminate one it never
-    /// invokes again and another process takes its place.
+    /// The logical process, which has at most one pending operation. After an indeterminate
+    /// operation, the process is retired and a new one replaces it.
     pub process: u64,
-    /// What kind of operation: `read`, `add`, ...
+    /// The name of the operation, such as `read` or `add`.
     pub f: String,
-    /// The object concerned, where the workload has several.
+    /// The key that the operation accesses, if the workload has several objects.
     pub key: Option<Value>,
-    /// The argument; null where there is none.
+    /// The argument, or null if the operation takes none.
     pub value: Value,
-    /// The node that was asked.
+    /// The node that the request is sent to.
     pub node: String,
-    /// The id of the request message, once it was sent.
+    /// The id of the request message, if it has been sent.
     pub message: Option<u64>,
-    /// Whether this belongs to the final phase, after all faults were healed.
+    /// Whether the operation belongs to the final phase, after all faults are healed.
     pub is_final: bool,
 }
 
-/// Why an operation did not end with `ok`.
+/// The reason why an operation did not complete with `ok`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct OpError {
-    /// The protocol's error code, if the node answered with one.
+    /// The protocol error code, if the node responded with one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<i64>,
-    /// A short name: `timeout`, `key-does-not-exist`, `malformed-reply`, `node-down`, ...
+    /// A short name, such as `timeout`, `key-does-not-exist`, `malformed-reply` or `node-down`.
     pub name: String,
-    /// The node's own words, or ours.
+    /// The error message from the node or the harness.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
 }
 
 impl OpError {
-    /// Whether its code is that for "timeout" or "temporarily unavailable".
+    /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`).
     #[must_use]
     pub fn is_temporary(&self) -> bool {
         matches!(self.code, Some(0 | 11))
     }
 }
 
-/// The end of an operation.
+/// The event that ends an operation.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Completion {
-    /// Position of this event in the history.
+    /// The 0-based index of this event in the history.
     pub index: u64,
-    /// When, in nanoseconds since the run began.
+    /// The time of the completion, in nanoseconds since the start of the run.
     pub time_ns: u64,
-    /// `Ok`, `Fail` or `Info`; never `Invoke`.
+    /// The outcome: `Ok`, `Fail` or `Info`, but never `Invoke`.
     pub kind: EventKind,
-    /// What was answered; for operations without an answer the argument again.
+    /// The result of the operation, or its argument if there is no result.
     pub value: Value,
-    /// The id of the reply message.
+    /// The id of the response message, if one was received.
     pub message: Option<u64>,
-    /// Why it is not `ok`.
+    /// The error, if the outcome is not `Ok`.
     pub error: Option<OpError>,
 }
 
-/// An operation from beginning to end.
+/// A client operation: an invocation and its completion.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Operation {
-    /// How it began.
+    /// The event that started the operation.
     pub invocation: Invocation,
-    /// How it ended.
+    /// The event that ended the operation.
     pub completion: Completion,
 }
 
 impl Operation {
-    /// Whether it certainly happened.
+    /// Returns whether the operation definitely took effect.
     #[must_use]
     pub fn is_ok(&self) -> bool {
         self.completion.kind == EventKind::Ok
     }
 
-    /// Whether it certainly did not happen.
+    /// Returns whether the operation definitely did not take effect.
     #[must_use]
     pub fn is_fail(&self) -> bool {
         self.completion.kind == EventKind::Fail
     }
 
-    /// Whether it may have happened.
+    /// Returns whether the operation is indeterminate: it may or may not have taken effect.
     #[must_use]
     pub fn is_info(&self) -> bool {
         self.completion.kind == EventKind::Info
     }
 
-    /// Whether the node answered, and not only that it cannot at present.
+    /// Returns whether the operation succeeded, or the node responded with an error that is not
+    /// temporary.
     #[must_use]
-    pub fn is_answered(&self) -> bool {
+    pub fn has_non_transient_response(&self) -> bool {
         let error = self.completion.error.as_ref();
         let is_temporary = error.is_some_and(OpError::is_temporary);
         self.is_ok() || self.completion.message.is_some() && !is_temporary
     }
 
-    /// The messages of this operation that are known: request, reply.
+    /// Returns the ids of the request and response messages, omitting any that are unknown.
     #[must_use]
     pub fn messages(&self) -> Vec<u64> {
         self.invocation
@@ -114,35 +115,35 @@ impl Operation {
     }
 }
 
-/// One line of `history.jsonl`; the field names are Jepsen's.
+/// One event in `history.jsonl`. The field names follow Jepsen's history format.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct HistoryLine {
-    /// Position in the history.
+    /// The 0-based index of this event in the history.
     pub index: u64,
-    /// Nanoseconds since the run began.
+    /// The time of the event, in nanoseconds since the start of the run.
     pub time: u64,
     /// The logical process.
     pub process: u64,
-    /// Invocation or kind of completion.
+    /// The event type: `invoke`, `ok`, `fail` or `info`.
     #[serde(rename = "type")]
     pub kind: EventKind,
-    /// What kind of operation.
+    /// The name of the operation, such as `read` or `add`.
     pub f: String,
-    /// The object concerned.
+    /// The key that the operation accesses, if the workload has several objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
-    /// Argument or answer.
+    /// The argument of an invocation, or the result of a completion.
     pub value: Value,
-    /// The node that was asked.
+    /// The node that the request is sent to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// The id of the request or reply message.
+    /// The id of the request or response message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<u64>,
     /// Whether the operation belongs to the final phase.
     #[serde(default, rename = "final", skip_serializing_if = "std::ops::Not::not")]
     pub is_final: bool,
-    /// Why the operation did not end with `ok`.
+    /// The reason why the operation did not complete with `ok`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<OpError>,
 }

@@ -1,42 +1,41 @@
-//! Last-writer-wins registers: which entries may exist, and which one must win.
+//! Checks reads of a last-writer-wins (LWW) register against the writes to it.
 //!
-//! A register is written with a value and a timestamp. The timestamp may be the caller's (a merge)
-//! or the node's own, learnt only from its answer. [`LwwRegister`] collects what was attempted for
-//! one key and says whether an entry that was read can be explained.
+//! Each write has a value and a timestamp. The client supplies the timestamp for a merge. Otherwise
+//! the node assigns it, and it is unknown until a response contains it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Everything that was attempted for one key. `T` is the timestamp; values are unique texts, though
-/// the same entry may be written any number of times.
+/// The writes attempted on one key, with timestamps of type `T`. Values are unique strings, but the
+/// same (value, timestamp) entry may be written repeatedly.
 #[derive(Debug, Clone)]
 pub struct LwwRegister<T> {
-    by_value: BTreeMap<String, Vec<Write<T>>>,
+    by_value: BTreeMap<String, Vec<WriteAttempt<T>>>,
     by_ts: BTreeMap<T, BTreeMap<u64, String>>,
-    without_ts: BTreeSet<u64>,
-    greatest: Option<(T, u64)>,
+    unknown_ts_ops: BTreeSet<u64>,
+    latest_acknowledged: Option<(T, u64)>,
 }
 
-/// One attempt to write a value.
+/// An attempt to write a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Write<T> {
-    /// The operation, by the index of its invocation.
+pub struct WriteAttempt<T> {
+    /// The index of the operation's invocation.
     pub op: u64,
-    /// Its timestamp, as far as it is known.
+    /// The timestamp, if it is known yet.
     pub ts: Option<T>,
-    /// Whether it was acknowledged.
-    pub acknowledged: bool,
+    /// Whether the node acknowledged the write.
+    pub is_acknowledged: bool,
 }
 
-/// Why an entry that was read cannot be.
+/// The reason why a read matches no write.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Misread<T> {
+pub enum LwwReadError<T> {
     /// The value was never written to this key.
-    Phantom,
-    /// The value was written, but with this timestamp and by this operation.
+    NeverWritten,
+    /// The value was written with a different timestamp.
     WrongTimestamp {
-        /// The timestamp that belongs to the value.
+        /// The timestamp with which the value was written.
         expected: T,
-        /// The operation that wrote it.
+        /// The operation that wrote the value.
         op: u64,
     },
 }
@@ -46,23 +45,23 @@ impl<T> Default for LwwRegister<T> {
         Self {
             by_value: BTreeMap::new(),
             by_ts: BTreeMap::new(),
-            without_ts: BTreeSet::new(),
-            greatest: None,
+            unknown_ts_ops: BTreeSet::new(),
+            latest_acknowledged: None,
         }
     }
 }
 
 impl<T: Ord + Clone> LwwRegister<T> {
-    /// A write begins; `ts` is what the caller asks for, `None` if the node decides.
-    pub fn attempt(&mut self, op: u64, value: &str, ts: Option<T>) {
+    /// Records the invocation of a write. `ts` is `None` if the node assigns the timestamp.
+    pub fn on_write_invoke(&mut self, op: u64, value: &str, ts: Option<T>) {
         match &ts {
-            Some(ts) => self.note(ts, op, value),
-            None => _ = self.without_ts.insert(op),
+            Some(ts) => self.index_timestamp(ts, op, value),
+            None => _ = self.unknown_ts_ops.insert(op),
         }
-        let write = Write {
+        let write = WriteAttempt {
             op,
             ts,
-            acknowledged: false,
+            is_acknowledged: false,
         };
         self.by_value
             .entry(value.to_owned())
@@ -70,46 +69,53 @@ impl<T: Ord + Clone> LwwRegister<T> {
             .push(write);
     }
 
-    /// A write is acknowledged with this timestamp.
+    /// Records that a write was acknowledged with the timestamp `ts`.
     ///
     /// # Errors
-    /// The timestamp that a read has shown for it already, if that is another one.
-    pub fn acknowledge(&mut self, op: u64, value: &str, ts: &T) -> Result<(), T> {
-        let Some(write) = find(&mut self.by_value, op, value) else {
+    ///
+    /// Fails if the request or an earlier read gave the write a different timestamp, and returns
+    /// that timestamp.
+    pub fn on_write_ok(&mut self, op: u64, value: &str, ts: &T) -> Result<(), T> {
+        let Some(write) = find_write(&mut self.by_value, op, value) else {
             return Ok(());
         };
-        let shown = write.ts.replace(ts.clone());
-        write.acknowledged = true;
-        self.without_ts.remove(&op);
-        self.note(ts, op, value);
-        if self.greatest.as_ref().is_none_or(|(best, _)| best < ts) {
-            self.greatest = Some((ts.clone(), op));
+        let previous_ts = write.ts.replace(ts.clone());
+        write.is_acknowledged = true;
+        self.unknown_ts_ops.remove(&op);
+        self.index_timestamp(ts, op, value);
+        if self
+            .latest_acknowledged
+            .as_ref()
+            .is_none_or(|(best, _)| best < ts)
+        {
+            self.latest_acknowledged = Some((ts.clone(), op));
         }
-        match shown {
-            Some(shown) if shown != *ts => Err(shown),
+        match previous_ts {
+            Some(previous_ts) if previous_ts != *ts => Err(previous_ts),
             _ => Ok(()),
         }
     }
 
-    /// A write certainly did not happen.
-    pub fn withdraw(&mut self, op: u64, value: &str) {
+    /// Removes a write that definitely had no effect.
+    pub fn on_write_fail(&mut self, op: u64, value: &str) {
         let Some(writes) = self.by_value.get_mut(value) else {
             return;
         };
         for write in writes.extract_if(.., |w| w.op == op) {
-            self.without_ts.remove(&op);
+            self.unknown_ts_ops.remove(&op);
             if let Some(ops) = write.ts.and_then(|ts| self.by_ts.get_mut(&ts)) {
                 ops.remove(&op);
             }
         }
     }
 
-    /// Whether an entry that was read can be explained. A write whose timestamp was unknown has it
-    /// from here on.
+    /// Checks that a read of `value` with timestamp `ts` matches a write. If the timestamp of the
+    /// matching write was unknown, it is set to `ts`.
     ///
     /// # Errors
-    /// What is wrong with the entry.
-    pub fn explain(&mut self, value: &str, ts: &T) -> Result<(), Misread<T>> {
+    ///
+    /// Fails if the value was never written, or was only written with other timestamps.
+    pub fn check_read(&mut self, value: &str, ts: &T) -> Result<(), LwwReadError<T>> {
         let writes = self.by_value.entry(value.to_owned()).or_default();
         if writes.iter().any(|w| w.ts.as_ref() == Some(ts)) {
             return Ok(());
@@ -117,47 +123,44 @@ impl<T: Ord + Clone> LwwRegister<T> {
         if let Some(write) = writes.iter_mut().find(|w| w.ts.is_none()) {
             write.ts = Some(ts.clone());
             let op = write.op;
-            self.without_ts.remove(&op);
-            self.note(ts, op, value);
+            self.unknown_ts_ops.remove(&op);
+            self.index_timestamp(ts, op, value);
             return Ok(());
         }
         let known = writes.iter().find_map(|w| Some((w.ts.clone()?, w.op)));
-        Err(
-            known.map_or(Misread::Phantom, |(expected, op)| Misread::WrongTimestamp {
-                expected,
-                op,
-            }),
-        )
+        Err(known.map_or(LwwReadError::NeverWritten, |(expected, op)| {
+            LwwReadError::WrongTimestamp { expected, op }
+        }))
     }
 
-    /// The greatest acknowledged timestamp and the operation that has it.
+    /// Returns the greatest acknowledged timestamp, and the first operation acknowledged with it.
     #[must_use]
-    pub fn greatest(&self) -> Option<(&T, u64)> {
-        self.greatest.as_ref().map(|(ts, op)| (ts, *op))
+    pub fn latest_acknowledged(&self) -> Option<(&T, u64)> {
+        self.latest_acknowledged.as_ref().map(|(ts, op)| (ts, *op))
     }
 
-    /// Whether nothing was ever attempted for this key.
+    /// Returns whether the key has no writes other than failed ones.
     #[must_use]
-    pub fn is_untouched(&self) -> bool {
+    pub fn is_unwritten(&self) -> bool {
         self.by_value.values().all(Vec::is_empty)
     }
 
-    /// Whether this timestamp is greater than that of everything else that was attempted, so that
-    /// no node can have an equal or newer entry except by the operation `own`.
+    /// Returns whether `ts` is known to be greater than the timestamp of every write other than
+    /// `own`. If so, only `own` can have stored an equal or newer entry on any node.
     #[must_use]
     pub fn is_newest(&self, ts: &T, own: u64) -> bool {
-        self.without_ts.is_empty()
+        self.unknown_ts_ops.is_empty()
             && self
                 .by_ts
                 .range(ts..)
                 .all(|(_, ops)| ops.keys().all(|op| *op == own))
     }
 
-    /// Whether two different values may have been written with this timestamp: two are known to,
-    /// or a write with an unknown timestamp may have it.
+    /// Returns whether two different values may have been written with the timestamp `ts`. This is
+    /// always the case while the timestamp of any write is unknown.
     #[must_use]
-    pub fn may_be_tied(&self, ts: &T) -> bool {
-        if !self.without_ts.is_empty() {
+    pub fn may_have_tie(&self, ts: &T) -> bool {
+        if !self.unknown_ts_ops.is_empty() {
             return true;
         }
         let Some(ops) = self.by_ts.get(ts) else {
@@ -168,17 +171,17 @@ impl<T: Ord + Clone> LwwRegister<T> {
         values.any(|value| Some(value) != first)
     }
 
-    fn note(&mut self, ts: &T, op: u64, value: &str) {
+    fn index_timestamp(&mut self, ts: &T, op: u64, value: &str) {
         let ops = self.by_ts.entry(ts.clone()).or_default();
         ops.insert(op, value.to_owned());
     }
 }
 
-fn find<'a, T>(
-    by_value: &'a mut BTreeMap<String, Vec<Write<T>>>,
+fn find_write<'a, T>(
+    by_value: &'a mut BTreeMap<String, Vec<WriteAttempt<T>>>,
     op: u64,
     value: &str,
-) -> Option<&'a mut Write<T>> {
+) -> Option<&'a mut WriteAttempt<T>> {
     by_value.get_mut(value)?.iter_mut().find(|w| w.op == op)
 }
 
@@ -187,80 +190,86 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_read_needs_a_write_with_its_value_and_timestamp() {
+    fn read_must_match_value_and_timestamp() {
         let mut register = LwwRegister::default();
-        assert!(register.is_untouched());
-        register.attempt(1, "a", None);
-        assert!(!register.is_untouched());
-        assert_eq!(register.explain("b", &5), Err(Misread::Phantom));
-        assert_eq!(register.acknowledge(1, "a", &5), Ok(()));
-        assert_eq!(register.explain("a", &5), Ok(()));
-        let wrong = Misread::WrongTimestamp { expected: 5, op: 1 };
-        assert_eq!(register.explain("a", &6), Err(wrong));
+        assert!(register.is_unwritten());
+        register.on_write_invoke(1, "a", None);
+        assert!(!register.is_unwritten());
+        assert_eq!(
+            register.check_read("b", &5),
+            Err(LwwReadError::NeverWritten)
+        );
+        assert_eq!(register.on_write_ok(1, "a", &5), Ok(()));
+        assert_eq!(register.check_read("a", &5), Ok(()));
+        let wrong = LwwReadError::WrongTimestamp { expected: 5, op: 1 };
+        assert_eq!(register.check_read("a", &6), Err(wrong));
     }
 
     #[test]
-    fn a_timestamp_shown_early_must_be_acknowledged_alike() {
+    fn ack_must_match_timestamp_of_earlier_read() {
         let mut register = LwwRegister::default();
-        register.attempt(1, "a", None);
-        assert_eq!(register.explain("a", &7), Ok(()));
-        assert!(register.explain("a", &8).is_err());
-        assert_eq!(register.acknowledge(1, "a", &8), Err(7));
-        register.attempt(2, "b", None);
-        assert_eq!(register.explain("b", &9), Ok(()));
-        assert_eq!(register.acknowledge(2, "b", &9), Ok(()));
+        register.on_write_invoke(1, "a", None);
+        assert_eq!(register.check_read("a", &7), Ok(()));
+        assert!(register.check_read("a", &8).is_err());
+        assert_eq!(register.on_write_ok(1, "a", &8), Err(7));
+        register.on_write_invoke(2, "b", None);
+        assert_eq!(register.check_read("b", &9), Ok(()));
+        assert_eq!(register.on_write_ok(2, "b", &9), Ok(()));
     }
 
     #[test]
-    fn the_greatest_is_the_first_of_those_that_are_acknowledged() {
+    fn latest_acknowledged_keeps_first_op_on_tie() {
         let mut register = LwwRegister::default();
-        assert_eq!(register.greatest(), None);
+        assert_eq!(register.latest_acknowledged(), None);
         for (op, ts) in [(1, 3), (2, 7), (3, 5), (4, 7)] {
-            register.attempt(op, "a", None);
-            assert_eq!(register.acknowledge(op, "a", &ts), Ok(()));
+            register.on_write_invoke(op, "a", None);
+            assert_eq!(register.on_write_ok(op, "a", &ts), Ok(()));
         }
-        register.attempt(5, "a", Some(9));
-        assert_eq!(register.greatest(), Some((&7, 2)));
+        register.on_write_invoke(5, "a", Some(9));
+        assert_eq!(register.latest_acknowledged(), Some((&7, 2)));
     }
 
     #[test]
-    fn a_withdrawn_write_explains_nothing() {
+    fn read_of_failed_write_is_rejected() {
         let mut register = LwwRegister::default();
-        register.attempt(1, "a", Some(3));
-        register.withdraw(1, "a");
-        assert_eq!(register.explain("a", &3), Err(Misread::Phantom));
-        assert!(register.is_untouched());
+        register.on_write_invoke(1, "a", Some(3));
+        register.on_write_fail(1, "a");
+        assert_eq!(
+            register.check_read("a", &3),
+            Err(LwwReadError::NeverWritten)
+        );
+        assert!(register.is_unwritten());
     }
 
     #[test]
-    fn newest_means_newer_than_all_attempts_of_others() {
+    fn is_newest_compares_with_all_other_writes() {
         let mut register = LwwRegister::default();
-        register.attempt(1, "a", Some(3));
-        register.attempt(2, "b", Some(5));
+        register.on_write_invoke(1, "a", Some(3));
+        register.on_write_invoke(2, "b", Some(5));
         assert!(register.is_newest(&5, 2));
         assert!(!register.is_newest(&5, 9));
         assert!(register.is_newest(&6, 9));
-        register.attempt(3, "c", None);
+        register.on_write_invoke(3, "c", None);
         assert!(!register.is_newest(&6, 9), "the third may be newer");
     }
 
     #[test]
-    fn a_tie_takes_two_values() {
+    fn tie_requires_two_distinct_values() {
         let mut register = LwwRegister::default();
-        register.attempt(1, "a", Some(3));
-        register.attempt(2, "a", Some(3));
-        assert!(!register.may_be_tied(&3));
-        register.attempt(3, "b", Some(3));
-        assert!(register.may_be_tied(&3));
+        register.on_write_invoke(1, "a", Some(3));
+        register.on_write_invoke(2, "a", Some(3));
+        assert!(!register.may_have_tie(&3));
+        register.on_write_invoke(3, "b", Some(3));
+        assert!(register.may_have_tie(&3));
     }
 
     #[test]
-    fn a_write_whose_timestamp_nobody_knows_may_tie_with_anything() {
+    fn unknown_timestamp_may_tie_with_any_write() {
         let mut register = LwwRegister::default();
-        register.attempt(1, "a", Some(3));
-        register.attempt(2, "b", None);
-        assert!(register.may_be_tied(&3));
-        register.withdraw(2, "b");
-        assert!(!register.may_be_tied(&3));
+        register.on_write_invoke(1, "a", Some(3));
+        register.on_write_invoke(2, "b", None);
+        assert!(register.may_have_tie(&3));
+        register.on_write_fail(2, "b");
+        assert!(!register.may_have_tie(&3));
     }
 }

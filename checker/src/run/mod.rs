@@ -1,7 +1,7 @@
-//! Operations of a run, and results of checks as they appear in documents.
+//! The operations of a test run, and the serializable results of checking them.
 //!
-//! An [`Operation`] is an [`Invocation`] with its [`Completion`]. A check of a run ends with a
-//! [`CheckResult`], whose violations are [`Anomaly`]s.
+//! An [`Operation`] pairs an [`Invocation`] with its [`Completion`]. Each check of a run produces a
+//! [`CheckResult`], which lists every reported violation as an [`Anomaly`].
 //!
 //! ```
 //! use checker::run::test_history::TestHistory;
@@ -25,9 +25,9 @@ mod stats;
 pub mod test_history;
 mod wording;
 
-pub(crate) use check::not_tested;
+pub(crate) use check::not_tested_summary;
 pub use check::{Anomaly, CheckResult};
-pub use findings::Findings;
+pub use findings::AnomalyCollector;
 pub use history::{Completion, HistoryLine, Invocation, OpError, Operation};
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
 pub use wording::display_text;

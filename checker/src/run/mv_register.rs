@@ -1,24 +1,26 @@
-//! Multi-value registers: values with vector clocks, of which those stay that nothing dominates.
+//! Checks multi-value registers, which keep every value whose vector clock is not dominated by
+//! another. These concurrent values are called siblings.
 //!
-//! [`MvRegister`] judges the answers of one register that does one operation after the other. It
-//! follows every order of the concurrent operations that explains the answers so far; when none is
-//! left, an answer was wrong. For a register that is replicated, where an answer depends on what
-//! has reached a node, [`is_possible`] judges single answers.
+//! [`MvRegister`] checks that the responses of a single register are linearizable. It tracks every
+//! order of the concurrent operations that is consistent with the responses so far, and reports an
+//! error when none remains. The responses of a replicated register depend on which writes have
+//! reached the node, so `is_valid_put_response` checks them one at a time.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many orders are followed at most; beyond that the register is undecided.
+/// Maximum number of configurations to explore per response. Beyond it, the check is inconclusive.
 const MAX_CONFIGURATIONS: usize = 1000;
-/// Maximum number of concurrent writes of which all subsets are tried.
-const MAX_SUBSETS_OF: usize = 12;
+/// Maximum number of concurrent writes for which all subsets are enumerated.
+const MAX_ENUMERATED_WRITES: usize = 12;
 
-/// A vector clock. Entries that are missing count as 0.
+/// A vector clock. Missing entries count as 0.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Clock(pub Vec<u64>);
+pub struct VectorClock(pub Vec<u64>);
 
-impl Clock {
-    /// How this clock relates to another one; `None` if they are concurrent.
+impl VectorClock {
+    /// Compares two clocks in the happens-before partial order. Returns `None` if they are
+    /// concurrent.
     #[must_use]
     pub fn compare(&self, other: &Self) -> Option<Ordering> {
         let at = |clock: &Self, i: usize| clock.0.get(i).copied().unwrap_or(0);
@@ -34,13 +36,13 @@ impl Clock {
         Some(order)
     }
 
-    /// Whether this clock is greater than another one.
+    /// Returns whether this clock is strictly greater than `other`.
     #[must_use]
     pub fn dominates(&self, other: &Self) -> bool {
         self.compare(other) == Some(Ordering::Greater)
     }
 
-    /// Raises every entry to at least that of another clock.
+    /// Sets this clock to the element-wise maximum of itself and `other`.
     pub fn join(&mut self, other: &Self) {
         if self.0.len() < other.0.len() {
             self.0.resize(other.0.len(), 0);
@@ -51,11 +53,12 @@ impl Clock {
     }
 }
 
-/// Adds a clock to a set of clocks of which none dominates another, unless one there dominates it
-/// or equals it; removes those that it dominates. Says whether it was added.
-pub fn admit<T>(stored: &mut Vec<T>, new: T, clock: impl Fn(&T) -> &Clock) -> bool {
-    let refused = |old: &T| matches!(clock(&new).compare(clock(old)), Some(order) if order.is_le());
-    if stored.iter().any(refused) {
+/// Inserts `new` into a set of mutually concurrent siblings, and removes those that it dominates.
+/// Returns `false` and changes nothing if a stored clock is greater than or equal to the new one.
+pub fn insert_sibling<T>(stored: &mut Vec<T>, new: T, clock: impl Fn(&T) -> &VectorClock) -> bool {
+    let supersedes_new =
+        |old: &T| matches!(clock(&new).compare(clock(old)), Some(order) if order.is_le());
+    if stored.iter().any(supersedes_new) {
         return false;
     }
     stored.retain(|old| !clock(&new).dominates(clock(old)));
@@ -63,181 +66,196 @@ pub fn admit<T>(stored: &mut Vec<T>, new: T, clock: impl Fn(&T) -> &Clock) -> bo
     true
 }
 
-/// What is asked of a register.
+/// A request to a multi-value register.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Action {
-    /// Store a value with this clock.
-    Put(Clock),
-    /// Replace what this clock dominates.
-    Resolve(Clock),
-    /// Return all values.
+pub enum MvRequest {
+    /// Stores a value with the given clock.
+    Put(VectorClock),
+    /// Stores a value that replaces the siblings dominated by the given clock.
+    Resolve(VectorClock),
+    /// Reads all siblings.
     Get,
 }
 
-/// What a register answers.
+/// A response from a multi-value register.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Outcome {
-    /// Stored, and nothing else is there.
+pub enum MvResponse {
+    /// The value was stored and is now the only one.
     Written,
-    /// Stored beside others: the number of values now.
+    /// The value was stored next to concurrent values. Holds the resulting number of siblings.
     Conflict(u64),
-    /// Not stored, because something there dominates it.
+    /// The value was not stored, because a stored clock is greater than or equal to its clock.
     Rejected,
-    /// Resolved.
+    /// A resolve request completed.
     Resolved,
-    /// The operations whose values are there.
+    /// The result of a get: the operations that wrote the current siblings.
     Siblings(BTreeSet<u64>),
 }
 
-/// One order of the operations so far: what is stored, and which of the open ones are done.
+/// A possible state of the register: the stored writes, and the responses of the pending operations
+/// that are already linearized.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 struct Configuration {
     stored: BTreeSet<u64>,
-    done: BTreeMap<u64, Outcome>,
+    linearized: BTreeMap<u64, MvResponse>,
 }
 
-/// All orders that explain the answers of one register.
+/// An online linearizability checker for one multi-value register.
 #[derive(Debug, Clone)]
 pub struct MvRegister {
-    clocks: BTreeMap<u64, Clock>,
+    clocks: BTreeMap<u64, VectorClock>,
     /// Pending and indeterminate operations.
-    open: BTreeMap<u64, Open>,
+    pending: BTreeMap<u64, PendingOp>,
     configurations: BTreeSet<Configuration>,
-    undecided: bool,
+    is_undecided: bool,
 }
 
 #[derive(Debug, Clone)]
-struct Open {
-    action: Action,
-    abandoned: bool,
+struct PendingOp {
+    request: MvRequest,
+    is_indeterminate: bool,
 }
 
 impl Default for MvRegister {
     fn default() -> Self {
         Self {
             clocks: BTreeMap::new(),
-            open: BTreeMap::new(),
+            pending: BTreeMap::new(),
             configurations: BTreeSet::from([Configuration::default()]),
-            undecided: false,
+            is_undecided: false,
         }
     }
 }
 
 impl MvRegister {
-    /// Whether there were too many orders to follow, or an answer was wrong: nothing is judged any
-    /// more.
+    /// Returns whether checking has stopped, because there were too many configurations or none
+    /// remained.
     #[must_use]
     pub fn is_undecided(&self) -> bool {
-        self.undecided
+        self.is_undecided
     }
 
-    /// An operation begins.
-    pub fn begin(&mut self, op: u64, action: Action) {
-        if let Action::Put(clock) | Action::Resolve(clock) = &action {
+    /// Records the invocation of an operation.
+    pub fn on_invoke(&mut self, op: u64, request: MvRequest) {
+        if let MvRequest::Put(clock) | MvRequest::Resolve(clock) = &request {
             self.clocks.insert(op, clock.clone());
         }
-        let abandoned = false;
-        self.open.insert(op, Open { action, abandoned });
+        let is_indeterminate = false;
+        self.pending.insert(
+            op,
+            PendingOp {
+                request,
+                is_indeterminate,
+            },
+        );
     }
 
-    /// An operation certainly did not happen.
-    pub fn withdraw(&mut self, op: u64) {
-        self.open.remove(&op);
+    /// Removes an operation that definitely had no effect.
+    pub fn on_fail(&mut self, op: u64) {
+        self.pending.remove(&op);
         let before = std::mem::take(&mut self.configurations);
-        let without = before.into_iter().filter(|c| !c.done.contains_key(&op));
-        self.configurations = without.collect();
-        // Nothing was answered, so there is nothing to blame.
-        self.undecided |= self.configurations.is_empty();
+        let remaining = before
+            .into_iter()
+            .filter(|c| !c.linearized.contains_key(&op));
+        self.configurations = remaining.collect();
+        // A failed operation has no response to report as wrong, so just stop checking.
+        self.is_undecided |= self.configurations.is_empty();
     }
 
-    /// An operation is indeterminate: it may take effect at any later time, or never.
-    pub fn abandon(&mut self, op: u64) {
-        match self.open.get_mut(&op) {
-            Some(open) if open.action != Action::Get => open.abandoned = true,
-            _ => _ = self.open.remove(&op),
+    /// Marks an operation as indeterminate. It may take effect at any later time, or never.
+    pub fn on_info(&mut self, op: u64) {
+        match self.pending.get_mut(&op) {
+            Some(pending) if pending.request != MvRequest::Get => pending.is_indeterminate = true,
+            _ => _ = self.pending.remove(&op),
         }
         let before = std::mem::take(&mut self.configurations);
         let forget = |mut configuration: Configuration| {
-            configuration.done.remove(&op);
+            configuration.linearized.remove(&op);
             configuration
         };
         self.configurations = before.into_iter().map(forget).collect();
     }
 
-    /// An operation ends with an answer.
+    /// Records the successful completion of an operation and checks its response.
     ///
     /// # Errors
-    /// The answers that some order would have explained.
-    pub fn end(&mut self, op: u64, outcome: &Outcome) -> Result<(), BTreeSet<Outcome>> {
-        if self.undecided {
+    ///
+    /// Fails if no linearization produces the response, and returns the responses that were
+    /// possible. Checking then stops.
+    pub fn on_ok(&mut self, op: u64, response: &MvResponse) -> Result<(), BTreeSet<MvResponse>> {
+        if self.is_undecided {
             return Ok(());
         }
-        let Some(reached) = self.reach(op) else {
-            self.undecided = true;
+        let Some(reached) = self.explore_until(op) else {
+            self.is_undecided = true;
             return Ok(());
         };
-        self.open.remove(&op);
+        self.pending.remove(&op);
         let mut possible = BTreeSet::new();
         for mut configuration in reached {
-            let Some(answer) = configuration.done.remove(&op) else {
+            let Some(expected) = configuration.linearized.remove(&op) else {
                 continue;
             };
-            if answer == *outcome {
+            if expected == *response {
                 self.configurations.insert(configuration);
             }
-            possible.insert(answer);
+            possible.insert(expected);
         }
         if self.configurations.is_empty() {
-            self.undecided = true;
+            self.is_undecided = true;
             return Err(possible);
         }
-        self.forget_harmless();
+        self.prune_dominated_writes();
         Ok(())
     }
 
-    /// Forgets operations that may still happen but would change nothing in any order, because
-    /// something stored dominates them.
-    fn forget_harmless(&mut self) {
-        let is_harmless = |open: &Open| match &open.action {
-            Action::Put(clock) | Action::Resolve(clock) => {
-                let refuses = |old: &u64| self.clocks.get(old).is_some_and(|c| c.dominates(clock));
-                open.abandoned
+    /// Drops indeterminate writes that can no longer have an effect, because a stored clock
+    /// dominates them in every configuration.
+    fn prune_dominated_writes(&mut self) {
+        let is_dominated = |pending: &PendingOp| match &pending.request {
+            MvRequest::Put(clock) | MvRequest::Resolve(clock) => {
+                let dominates_write =
+                    |old: &u64| self.clocks.get(old).is_some_and(|c| c.dominates(clock));
+                pending.is_indeterminate
                     && self
                         .configurations
                         .iter()
-                        .all(|c| c.stored.iter().any(refuses))
+                        .all(|c| c.stored.iter().any(dominates_write))
             }
-            Action::Get => false,
+            MvRequest::Get => false,
         };
-        let harmless = self.open.iter().filter(|(_, open)| is_harmless(open));
-        let harmless: Vec<u64> = harmless.map(|(op, _)| *op).collect();
-        for op in harmless {
-            self.open.remove(&op);
+        let dominated = self
+            .pending
+            .iter()
+            .filter(|(_, pending)| is_dominated(pending));
+        let dominated: Vec<u64> = dominated.map(|(op, _)| *op).collect();
+        for op in dominated {
+            self.pending.remove(&op);
         }
     }
 
-    /// All configurations in which an operation is done, by doing open operations in any order.
-    /// `None` if they are too many.
-    fn reach(&mut self, op: u64) -> Option<BTreeSet<Configuration>> {
+    /// Linearizes pending operations in every order until `op` is linearized, and returns the
+    /// resulting configurations. Returns `None` if there are too many.
+    fn explore_until(&mut self, op: u64) -> Option<BTreeSet<Configuration>> {
         let mut todo: Vec<Configuration> = std::mem::take(&mut self.configurations)
             .into_iter()
             .collect();
         let mut seen: BTreeSet<Configuration> = todo.iter().cloned().collect();
         let mut reached = BTreeSet::new();
         while let Some(configuration) = todo.pop() {
-            if configuration.done.contains_key(&op) {
-                // Whatever else is open can be done when it ends.
+            if configuration.linearized.contains_key(&op) {
+                // The other pending operations can be linearized later, when they complete.
                 reached.insert(configuration);
                 continue;
             }
-            for (other, open) in &self.open {
-                if configuration.done.contains_key(other) {
+            for (other, pending) in &self.pending {
+                if configuration.linearized.contains_key(other) {
                     continue;
                 }
                 if seen.len() > MAX_CONFIGURATIONS {
                     return None;
                 }
-                let next = self.apply(&configuration, *other, open);
+                let next = self.apply(&configuration, *other, pending);
                 if seen.insert(next.clone()) {
                     todo.push(next);
                 }
@@ -246,36 +264,44 @@ impl MvRegister {
         Some(reached)
     }
 
-    /// What follows when an operation is done next.
-    fn apply(&self, before: &Configuration, op: u64, open: &Open) -> Configuration {
-        let after = |stored: BTreeSet<u64>, outcome: Outcome| {
-            let mut done = before.done.clone();
-            if !open.abandoned {
-                done.insert(op, outcome);
+    /// Returns the configuration that results from linearizing `op` next.
+    fn apply(&self, before: &Configuration, op: u64, pending: &PendingOp) -> Configuration {
+        let after = |stored: BTreeSet<u64>, response: MvResponse| {
+            let mut done = before.linearized.clone();
+            if !pending.is_indeterminate {
+                done.insert(op, response);
             }
-            Configuration { stored, done }
+            Configuration {
+                stored,
+                linearized: done,
+            }
         };
         let stored = before.stored.clone();
-        match &open.action {
-            Action::Get => after(stored.clone(), Outcome::Siblings(stored)),
-            Action::Put(clock) => {
-                let stored = self.admitted(&before.stored, op, clock);
-                let outcome = match stored.as_ref().map(BTreeSet::len) {
-                    None => Outcome::Rejected,
-                    Some(1) => Outcome::Written,
-                    Some(n) => Outcome::Conflict(n as u64),
+        match &pending.request {
+            MvRequest::Get => after(stored.clone(), MvResponse::Siblings(stored)),
+            MvRequest::Put(clock) => {
+                let stored = self.siblings_after_write(&before.stored, op, clock);
+                let response = match stored.as_ref().map(BTreeSet::len) {
+                    None => MvResponse::Rejected,
+                    Some(1) => MvResponse::Written,
+                    Some(n) => MvResponse::Conflict(n as u64),
                 };
-                after(stored.unwrap_or_else(|| before.stored.clone()), outcome)
+                after(stored.unwrap_or_else(|| before.stored.clone()), response)
             }
-            Action::Resolve(clock) => {
-                let kept = self.admitted(&before.stored, op, clock);
-                after(kept.unwrap_or(stored), Outcome::Resolved)
+            MvRequest::Resolve(clock) => {
+                let kept = self.siblings_after_write(&before.stored, op, clock);
+                after(kept.unwrap_or(stored), MvResponse::Resolved)
             }
         }
     }
 
-    /// What is stored after a write; `None` if it is rejected.
-    fn admitted(&self, stored: &BTreeSet<u64>, op: u64, clock: &Clock) -> Option<BTreeSet<u64>> {
+    /// Returns the siblings after a write, or `None` if the write is rejected.
+    fn siblings_after_write(
+        &self,
+        stored: &BTreeSet<u64>,
+        op: u64,
+        clock: &VectorClock,
+    ) -> Option<BTreeSet<u64>> {
         let compare = |old: &u64| self.clocks.get(old).and_then(|old| clock.compare(old));
         if stored
             .iter()
@@ -288,47 +314,60 @@ impl MvRegister {
     }
 }
 
-/// Whether a replicated register may answer a put in this way, if `definite` has certainly
-/// reached it and any of `others` may have.
+/// Returns whether a replica may give this response to a put with `clock`. The writes in `definite`
+/// are known to have reached the replica, and any subset of `others` may have.
 #[must_use]
-pub fn is_possible(clock: &Clock, outcome: &Outcome, definite: &[Clock], others: &[Clock]) -> bool {
-    let refuses = |old: &Clock| old.compare(clock).is_some_and(Ordering::is_ge);
-    let refused = definite.iter().any(refuses);
-    match outcome {
-        Outcome::Rejected => refused || others.iter().any(refuses),
-        Outcome::Written => definite.iter().all(|old| clock.dominates(old)),
-        Outcome::Conflict(siblings) => {
-            !refused && *siblings >= 2 && can_count(clock, *siblings, definite, others)
+pub fn is_valid_put_response(
+    clock: &VectorClock,
+    response: &MvResponse,
+    definite: &[VectorClock],
+    others: &[VectorClock],
+) -> bool {
+    let supersedes_put = |old: &VectorClock| old.compare(clock).is_some_and(Ordering::is_ge);
+    let must_reject = definite.iter().any(supersedes_put);
+    match response {
+        MvResponse::Rejected => must_reject || others.iter().any(supersedes_put),
+        MvResponse::Written => definite.iter().all(|old| clock.dominates(old)),
+        MvResponse::Conflict(siblings) => {
+            !must_reject
+                && *siblings >= 2
+                && is_valid_sibling_count(clock, *siblings, definite, others)
         }
-        Outcome::Resolved | Outcome::Siblings(_) => true,
+        MvResponse::Resolved | MvResponse::Siblings(_) => true,
     }
 }
 
-/// Whether some subset of `others` together with `definite` gives this number of siblings.
-fn can_count(clock: &Clock, siblings: u64, definite: &[Clock], others: &[Clock]) -> bool {
-    let mut base: Vec<&Clock> = Vec::new();
+/// Returns whether `definite`, the put and some subset of `others` can yield this number of
+/// siblings. Only checks an upper bound if there are too many subsets.
+fn is_valid_sibling_count(
+    clock: &VectorClock,
+    siblings: u64,
+    definite: &[VectorClock],
+    others: &[VectorClock],
+) -> bool {
+    let mut base: Vec<&VectorClock> = Vec::new();
     for old in definite.iter().chain([clock]) {
-        admit(&mut base, old, |c| c);
+        insert_sibling(&mut base, old, |c| c);
     }
-    let mut more: Vec<&Clock> = Vec::new();
+    let mut candidates: Vec<&VectorClock> = Vec::new();
     for other in others {
-        // What is dominated already, or would have been a reason to reject, changes nothing here.
-        let matters = base.iter().all(|old| match other.compare(old) {
+        // Skip writes that are already dominated, or that would have caused the put to be rejected.
+        let is_relevant = base.iter().all(|old| match other.compare(old) {
             None => true,
             Some(order) => order.is_gt() && *old != clock,
         });
-        if matters && !more.contains(&other) {
-            more.push(other);
+        if is_relevant && !candidates.contains(&other) {
+            candidates.push(other);
         }
     }
-    if more.len() > MAX_SUBSETS_OF {
-        return siblings <= (base.len() + more.len()) as u64;
+    if candidates.len() > MAX_ENUMERATED_WRITES {
+        return siblings <= (base.len() + candidates.len()) as u64;
     }
-    (0..1_u32 << more.len()).any(|subset| {
+    (0..1_u32 << candidates.len()).any(|subset| {
         let mut stored = base.clone();
-        for (i, other) in more.iter().enumerate() {
+        for (i, other) in candidates.iter().enumerate() {
             if subset & (1 << i) != 0 {
-                admit(&mut stored, *other, |c| c);
+                insert_sibling(&mut stored, *other, |c| c);
             }
         }
         stored.len() as u64 == siblings

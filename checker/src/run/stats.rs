@@ -1,4 +1,4 @@
-//! Counts and latencies of a run, as they appear in documents.
+//! Operation counts, message counts and latencies of a run, as serialized in its results.
 
 use serde::{Deserialize, Serialize};
 
@@ -49,8 +49,8 @@ pub struct LatencyMs {
 }
 
 impl OpCounts {
-    /// Counts an invocation, or a completion by its type.
-    pub fn count(&mut self, kind: EventKind) {
+    /// Increments the counter for this kind of event.
+    pub fn record(&mut self, kind: EventKind) {
         match kind {
             EventKind::Invoke => self.invoked += 1,
             EventKind::Ok => self.ok += 1,

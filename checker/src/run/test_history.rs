@@ -1,4 +1,4 @@
-//! Small histories written by hand, for tests and examples.
+//! A builder for small hand-written histories, used in tests and examples.
 //!
 //! ```
 //! use checker::run::test_history::TestHistory;
@@ -16,31 +16,31 @@ use crate::recorded::{History, HistoryBuilder};
 use crate::run::{CheckResult, Completion, Invocation, OpError, Operation};
 use crate::{Budget, EventKind, Guarantee, Level, ModelKind, Settings};
 
-/// A history in the making. Every event takes one millisecond; operations that are still open at
-/// the end are completed as `info`.
+/// A history under construction. Events are one millisecond apart. Operations that are still
+/// pending at the end complete as `info`.
 #[derive(Debug, Default)]
 pub struct TestHistory {
-    steps: Vec<Step>,
-    open: Vec<Option<Invocation>>,
-    in_final: bool,
+    events: Vec<TestEvent>,
+    pending: Vec<Option<Invocation>>,
+    is_final_phase: bool,
 }
 
-/// One event of a history.
+/// An event in a test history.
 #[derive(Debug, Clone)]
-pub enum Step {
-    /// An operation begins.
+pub enum TestEvent {
+    /// The invocation of an operation.
     Invoke(Invocation),
-    /// An operation ends.
+    /// The completion of an operation.
     Complete(Operation),
 }
 
-/// An operation that was begun.
+/// A handle for completing an invoked operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Begun(usize);
+pub struct OpHandle(usize);
 
-/// What an argument or answer may be written as: a JSON value, or `()` for null.
+/// Conversion of an argument or response to JSON. `()` becomes `null`.
 pub trait IntoValue {
-    /// The JSON value.
+    /// Converts `self` to a JSON value.
     fn into_value(self) -> Value;
 }
 
@@ -81,126 +81,127 @@ impl IntoValue for Vec<i64> {
 }
 
 impl TestHistory {
-    /// An empty history.
+    /// Creates an empty history.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// How many events there are so far.
+    /// Returns the number of events.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.steps.len()
+        self.events.len()
     }
 
-    /// Whether there are none.
+    /// Returns whether the history has no events.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.steps.is_empty()
+        self.events.is_empty()
     }
 
-    /// From here on operations belong to the final phase.
-    pub fn finally(&mut self) {
-        self.in_final = true;
+    /// Marks all operations invoked after this call as part of the final phase.
+    pub fn start_final_phase(&mut self) {
+        self.is_final_phase = true;
     }
 
-    /// An operation begins.
-    pub fn invoke(&mut self, node: &str, f: &str, value: impl IntoValue) -> Begun {
-        let index = self.steps.len() as u64;
+    /// Invokes the function `f` on `node` from a new process.
+    pub fn invoke(&mut self, node: &str, f: &str, value: impl IntoValue) -> OpHandle {
+        let index = self.events.len() as u64;
         let invocation = Invocation {
             index,
             time_ns: index * 1_000_000,
-            process: self.open.len() as u64,
+            process: self.pending.len() as u64,
             f: f.to_owned(),
             key: None,
             value: value.into_value(),
             node: node.to_owned(),
             message: Some(index),
-            is_final: self.in_final,
+            is_final: self.is_final_phase,
         };
-        self.open.push(Some(invocation.clone()));
-        self.steps.push(Step::Invoke(invocation));
-        Begun(self.open.len() - 1)
+        self.pending.push(Some(invocation.clone()));
+        self.events.push(TestEvent::Invoke(invocation));
+        OpHandle(self.pending.len() - 1)
     }
 
-    /// It certainly happened, with this answer.
-    pub fn complete_ok(&mut self, begun: Begun, value: impl IntoValue) {
-        self.complete(begun, EventKind::Ok, Some(value.into_value()));
+    /// Completes an operation as `ok`, with `value` as its response.
+    pub fn complete_ok(&mut self, handle: OpHandle, value: impl IntoValue) {
+        self.complete(handle, EventKind::Ok, Some(value.into_value()));
     }
 
-    /// It certainly did not happen.
-    pub fn complete_fail(&mut self, begun: Begun) {
-        self.complete(begun, EventKind::Fail, None);
+    /// Completes an operation as `fail`, meaning that it had no effect.
+    pub fn complete_fail(&mut self, handle: OpHandle) {
+        self.complete(handle, EventKind::Fail, None);
     }
 
-    /// It may have happened.
-    pub fn complete_info(&mut self, begun: Begun) {
-        self.complete(begun, EventKind::Info, None);
+    /// Completes an operation as `info`, meaning that it may have taken effect.
+    pub fn complete_info(&mut self, handle: OpHandle) {
+        self.complete(handle, EventKind::Info, None);
     }
 
-    /// An operation that begins and succeeds at once.
-    pub fn ok(&mut self, node: &str, f: &str, value: impl IntoValue, answer: impl IntoValue) {
-        let begun = self.invoke(node, f, value);
-        self.complete_ok(begun, answer);
+    /// Invokes an operation and immediately completes it as `ok`.
+    pub fn ok(&mut self, node: &str, f: &str, value: impl IntoValue, response: impl IntoValue) {
+        let handle = self.invoke(node, f, value);
+        self.complete_ok(handle, response);
     }
 
-    /// An operation that begins and may have happened.
+    /// Invokes an operation and immediately completes it as `info`.
     pub fn info(&mut self, node: &str, f: &str, value: impl IntoValue) {
-        let begun = self.invoke(node, f, value);
-        self.complete_info(begun);
+        let handle = self.invoke(node, f, value);
+        self.complete_info(handle);
     }
 
-    /// An operation that begins and certainly does not happen.
+    /// Invokes an operation and immediately completes it as `fail`.
     pub fn fail(&mut self, node: &str, f: &str, value: impl IntoValue) {
-        let begun = self.invoke(node, f, value);
-        self.complete_fail(begun);
+        let handle = self.invoke(node, f, value);
+        self.complete_fail(handle);
     }
 
-    /// The events, with everything that is still open completed as `info`.
+    /// Completes all pending operations as `info` and returns the events.
     #[must_use]
-    pub fn into_steps(mut self) -> Vec<Step> {
-        for n in 0..self.open.len() {
-            self.complete(Begun(n), EventKind::Info, None);
+    pub fn into_events(mut self) -> Vec<TestEvent> {
+        for n in 0..self.pending.len() {
+            self.complete(OpHandle(n), EventKind::Info, None);
         }
-        self.steps
+        self.events
     }
 
-    /// The same as a recorded history.
+    /// Converts the events to a `History`, completing all pending operations as `info`.
     #[must_use]
     pub fn into_history(self) -> History {
         let mut builder = HistoryBuilder::default();
-        for step in &self.into_steps() {
-            let taken = match step {
-                Step::Invoke(invocation) => builder.invoke(invocation),
-                Step::Complete(operation) => builder.complete(operation),
+        for event in &self.into_events() {
+            let result = match event {
+                TestEvent::Invoke(invocation) => builder.invoke(invocation),
+                TestEvent::Complete(operation) => builder.complete(operation),
             };
-            taken.expect("each process has one pending operation");
+            result.expect("each process has one pending operation");
         }
         builder.finish()
     }
 
-    /// The result of judging the history by a guarantee.
+    /// Checks the history against a model and consistency level, with the default settings and
+    /// budget.
     #[must_use]
-    pub fn judge(self, model: ModelKind, level: Level) -> CheckResult {
+    pub fn check(self, model: ModelKind, level: Level) -> CheckResult {
         let history = self.into_history();
         let guarantee = Guarantee { model, level };
-        match guarantee.judge(&Settings::default(), &history, &Budget::AMPLE) {
-            Ok(judgement) => judgement.into_check(model.word(), &history),
-            Err(error) => CheckResult::unknown(model.word(), error.to_string()),
+        match guarantee.check(&Settings::default(), &history, &Budget::DEFAULT) {
+            Ok(report) => report.into_check_result(model.as_str(), &history),
+            Err(error) => CheckResult::unknown(model.as_str(), error.to_string()),
         }
     }
 
-    /// Ends an operation unless it has ended already.
-    fn complete(&mut self, begun: Begun, kind: EventKind, answer: Option<Value>) {
-        let Some(invocation) = self.open.get_mut(begun.0).and_then(Option::take) else {
+    /// Completes an operation. Does nothing if it has already completed.
+    fn complete(&mut self, handle: OpHandle, kind: EventKind, response: Option<Value>) {
+        let Some(invocation) = self.pending.get_mut(handle.0).and_then(Option::take) else {
             return;
         };
-        let index = self.steps.len() as u64;
+        let index = self.events.len() as u64;
         let completion = Completion {
             index,
             time_ns: index * 1_000_000,
             kind,
-            value: answer.unwrap_or_else(|| invocation.value.clone()),
+            value: response.unwrap_or_else(|| invocation.value.clone()),
             message: (kind == EventKind::Ok).then_some(index),
             error: (kind != EventKind::Ok).then(|| OpError {
                 code: None,
@@ -211,7 +212,7 @@ impl TestHistory {
                 text: String::new(),
             }),
         };
-        self.steps.push(Step::Complete(Operation {
+        self.events.push(TestEvent::Complete(Operation {
             invocation,
             completion,
         }));

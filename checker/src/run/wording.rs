@@ -1,55 +1,55 @@
-//! Display wording for the texts in journals, histories and plans.
+//! Maps the strings recorded in journals, histories and plans to the wording shown to users.
 //!
-//! Recorded texts are part of the file format: changing one changes the journal hash, and earlier
-//! runs no longer replay. Reports are also built from recorded runs, so the display wording has to
-//! be derived from the recorded text. The rules are in `wording.txt`.
+//! Recorded strings are part of the file format. Changing one changes the journal hash, so earlier
+//! runs would no longer replay. Reports are also built from recorded runs, so the displayed wording
+//! has to be derived from the recorded string. The rewrite rules are in `wording.txt`.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
-/// Matches any text in a pattern.
+/// The placeholder that matches any substring in a pattern.
 const WILDCARD: &str = "<>";
 
-/// Limits nested rules, because recorded texts quote the output of untrusted programs.
+/// Maximum nesting of rewrites. Recorded strings can quote the output of untrusted programs.
 const MAX_DEPTH: usize = 6;
 
-struct Rule {
+struct RewriteRule {
     /// The parts of the pattern between its wildcards.
     literals: Vec<&'static str>,
     replacement: &'static str,
 }
 
-static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| {
-    let rules = lines_with("- ").zip(lines_with("+ "));
-    let rule = |(pattern, replacement): (&'static str, &'static str)| Rule {
+static RULES: LazyLock<Vec<RewriteRule>> = LazyLock::new(|| {
+    let rules = lines_with_prefix("- ").zip(lines_with_prefix("+ "));
+    let rule = |(pattern, replacement): (&'static str, &'static str)| RewriteRule {
         literals: pattern.split(WILDCARD).collect(),
         replacement,
     };
     rules.map(rule).collect()
 });
 
-fn lines_with(prefix: &'static str) -> impl Iterator<Item = &'static str> {
+fn lines_with_prefix(prefix: &'static str) -> impl Iterator<Item = &'static str> {
     let lines = include_str!("wording.txt").lines();
     lines.filter_map(move |line| line.strip_prefix(prefix))
 }
 
-/// Returns the wording to display for a text from a journal, history or plan. A text without a
-/// rule is returned unchanged. Never record the result, and never match on it.
+/// Returns the wording to display for a string from a journal, history or plan. A string that
+/// matches no rule is returned unchanged. Never record the result, and never match on it.
 #[must_use]
 pub fn display_text(recorded: &str) -> Cow<'_, str> {
-    reword(recorded, MAX_DEPTH)
+    rewrite(recorded, MAX_DEPTH)
 }
 
-fn reword(text: &str, depth: usize) -> Cow<'_, str> {
+fn rewrite(text: &str, depth: usize) -> Cow<'_, str> {
     if text.is_empty() || depth == 0 {
         return Cow::Borrowed(text);
     }
-    let apply = |rule: &Rule| Some(rule.expand(&rule.captures(text)?, depth - 1));
-    let reworded = RULES.iter().find_map(apply);
-    reworded.map_or(Cow::Borrowed(text), Cow::Owned)
+    let apply = |rule: &RewriteRule| Some(rule.expand(&rule.captures(text)?, depth - 1));
+    let rewritten = RULES.iter().find_map(apply);
+    rewritten.map_or(Cow::Borrowed(text), Cow::Owned)
 }
 
-impl Rule {
+impl RewriteRule {
     /// Returns the text matched by each wildcard, or `None` if the pattern does not match.
     fn captures<'t>(&self, text: &'t str) -> Option<Vec<&'t str>> {
         let (first, others) = self.literals.split_first()?;
@@ -77,7 +77,7 @@ impl Rule {
             let capture = index.and_then(|index| captures.get(index).copied());
             let depth = if name.starts_with('*') { depth } else { 0 };
             text.push_str(before);
-            text.push_str(&reword(capture.unwrap_or_default(), depth));
+            text.push_str(&rewrite(capture.unwrap_or_default(), depth));
             rest = after;
         }
         text + rest
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_apply_to_nested_texts() {
+    fn rules_apply_to_nested_messages() {
         assert_eq!(
             display_text("partition: nothing passes n1>n0 (ends)"),
             "partition: all messages dropped on n1>n0 (ends)"
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn quoted_output_and_unknown_texts_are_unchanged() {
+    fn quoted_output_and_unmatched_strings_are_unchanged() {
         assert_eq!(
             display_text("n0 ended in the middle of a line: `<0> it takes part`."),
             "n0 exited in the middle of a line: `<0> it takes part`."
@@ -115,8 +115,11 @@ mod tests {
     }
 
     #[test]
-    fn every_rule_is_reachable_and_refers_to_its_own_wildcards() {
-        assert_eq!(lines_with("- ").count(), lines_with("+ ").count());
+    fn rules_are_reachable_and_use_valid_captures() {
+        assert_eq!(
+            lines_with_prefix("- ").count(),
+            lines_with_prefix("+ ").count()
+        );
         for rule in RULES.iter() {
             let example = rule.literals.join("x");
             let first = RULES.iter().find(|rule| rule.captures(&example).is_some());

@@ -1,65 +1,65 @@
-//! Sets of slots, one for each pending operation.
+//! Fixed-size bit sets of slots. Each pending operation occupies one slot.
 
 use std::fmt::Debug;
 use std::hash::Hash;
 
-/// A set of slots. A search takes the narrowest type with room for all pending operations, because
-/// it compares and hashes millions of these sets.
-pub(crate) trait Bits: Copy + Debug + Eq + Ord + Hash + Default + Send {
-    /// Number of slots it has room for.
+/// A bit set of slots. A search uses the narrowest type that can hold all pending operations,
+/// because it compares and hashes millions of these sets.
+pub(crate) trait SlotSet: Copy + Debug + Eq + Ord + Hash + Default + Send {
+    /// Maximum number of slots.
     const CAPACITY: usize;
 
-    /// The set of one slot.
-    fn one(slot: usize) -> Self;
+    /// Returns the set that contains only `slot`.
+    fn singleton(slot: usize) -> Self;
 
-    /// The union.
-    fn or(self, other: Self) -> Self;
+    /// Returns the slots that are in either set.
+    fn union(self, other: Self) -> Self;
 
-    /// The difference: slots in this set and not in the other.
-    fn without(self, other: Self) -> Self;
+    /// Returns the slots that are in `self` but not in `other`.
+    fn difference(self, other: Self) -> Self;
 
-    /// The least slot.
+    /// Returns the lowest slot, or `None` if the set is empty.
     fn first(self) -> Option<usize>;
 
-    /// Whether the slot is in the set.
-    fn has(self, slot: usize) -> bool {
-        self.intersects(Self::one(slot))
+    /// Returns whether the set contains `slot`.
+    fn contains(self, slot: usize) -> bool {
+        self.intersects(Self::singleton(slot))
     }
 
-    /// Whether the intersection is not empty.
+    /// Returns whether the sets have a slot in common.
     fn intersects(self, other: Self) -> bool {
-        self.without(other) != self
+        self.difference(other) != self
     }
 
-    /// Whether this is a subset of the other.
-    fn is_within(self, other: Self) -> bool {
-        self.without(other) == Self::default()
+    /// Returns whether every slot in `self` is also in `other`.
+    fn is_subset(self, other: Self) -> bool {
+        self.difference(other) == Self::default()
     }
 
-    /// The slots in ascending order.
-    fn each(mut self) -> impl Iterator<Item = usize> {
+    /// Iterates over the slots in ascending order.
+    fn slots(mut self) -> impl Iterator<Item = usize> {
         std::iter::from_fn(move || {
             let slot = self.first()?;
-            self = self.without(Self::one(slot));
+            self = self.difference(Self::singleton(slot));
             Some(slot)
         })
     }
 }
 
-macro_rules! word {
+macro_rules! impl_slot_set {
     ($word:ty) => {
-        impl Bits for $word {
+        impl SlotSet for $word {
             const CAPACITY: usize = <$word>::BITS as usize;
 
-            fn one(slot: usize) -> Self {
+            fn singleton(slot: usize) -> Self {
                 1 << slot
             }
 
-            fn or(self, other: Self) -> Self {
+            fn union(self, other: Self) -> Self {
                 self | other
             }
 
-            fn without(self, other: Self) -> Self {
+            fn difference(self, other: Self) -> Self {
                 self & !other
             }
 
@@ -70,26 +70,26 @@ macro_rules! word {
     };
 }
 
-word!(u64);
-word!(u128);
+impl_slot_set!(u64);
+impl_slot_set!(u128);
 
-/// For more than 128 pending operations.
-pub(crate) type Wide = [u128; 16];
+/// A set of 2,048 slots, for histories with more than 128 operations pending at once.
+pub(crate) type WideSlotSet = [u128; 16];
 
-impl Bits for Wide {
+impl SlotSet for WideSlotSet {
     const CAPACITY: usize = 16 * 128;
 
-    fn one(slot: usize) -> Self {
+    fn singleton(slot: usize) -> Self {
         let mut bits = Self::default();
         bits[slot / 128] = 1 << (slot % 128);
         bits
     }
 
-    fn or(self, other: Self) -> Self {
+    fn union(self, other: Self) -> Self {
         std::array::from_fn(|i| self[i] | other[i])
     }
 
-    fn without(self, other: Self) -> Self {
+    fn difference(self, other: Self) -> Self {
         std::array::from_fn(|i| self[i] & !other[i])
     }
 
@@ -105,37 +105,37 @@ mod tests {
     use proptest::prelude::*;
     use std::collections::BTreeSet;
 
-    fn set<B: Bits>(slots: &BTreeSet<usize>) -> B {
+    fn to_slot_set<B: SlotSet>(slots: &BTreeSet<usize>) -> B {
         slots
             .iter()
-            .fold(B::default(), |set, slot| set.or(B::one(*slot)))
+            .fold(B::default(), |set, slot| set.union(B::singleton(*slot)))
     }
 
-    fn behaves_as_a_set<B: Bits>(left: &BTreeSet<usize>, right: &BTreeSet<usize>) {
-        let (a, b): (B, B) = (set(left), set(right));
-        assert_eq!(a.each().collect::<BTreeSet<_>>(), *left);
-        assert_eq!(a.or(b), set(&(left | right)));
-        assert_eq!(a.without(b), set(&(left - right)));
+    fn assert_matches_btree_set<B: SlotSet>(left: &BTreeSet<usize>, right: &BTreeSet<usize>) {
+        let (a, b): (B, B) = (to_slot_set(left), to_slot_set(right));
+        assert_eq!(a.slots().collect::<BTreeSet<_>>(), *left);
+        assert_eq!(a.union(b), to_slot_set(&(left | right)));
+        assert_eq!(a.difference(b), to_slot_set(&(left - right)));
         assert_eq!(a.intersects(b), !left.is_disjoint(right));
-        assert_eq!(a.is_within(b), left.is_subset(right));
+        assert_eq!(a.is_subset(b), left.is_subset(right));
         assert_eq!(a.first(), left.first().copied());
-        assert!((0..B::CAPACITY).all(|slot| a.has(slot) == left.contains(&slot)));
+        assert!((0..B::CAPACITY).all(|slot| a.contains(slot) == left.contains(&slot)));
     }
 
-    fn slots(room: usize) -> impl Strategy<Value = BTreeSet<usize>> {
-        proptest::collection::btree_set(0..room, 0..12)
+    fn any_slots(capacity: usize) -> impl Strategy<Value = BTreeSet<usize>> {
+        proptest::collection::btree_set(0..capacity, 0..12)
     }
 
     proptest! {
         #[test]
-        fn words_are_sets(left in slots(64), right in slots(64)) {
-            behaves_as_a_set::<u64>(&left, &right);
-            behaves_as_a_set::<u128>(&left, &right);
+        fn integer_sets_match_btree_set(left in any_slots(64), right in any_slots(64)) {
+            assert_matches_btree_set::<u64>(&left, &right);
+            assert_matches_btree_set::<u128>(&left, &right);
         }
 
         #[test]
-        fn word_arrays_are_sets(left in slots(Wide::CAPACITY), right in slots(Wide::CAPACITY)) {
-            behaves_as_a_set::<Wide>(&left, &right);
+        fn wide_sets_match_btree_set(left in any_slots(WideSlotSet::CAPACITY), right in any_slots(WideSlotSet::CAPACITY)) {
+            assert_matches_btree_set::<WideSlotSet>(&left, &right);
         }
     }
 }

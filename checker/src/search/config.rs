@@ -1,54 +1,59 @@
-//! Configurations: what a search knows at a position of the history.
+//! Search configurations, and the pruning of those that others subsume.
 
 use std::hash::{Hash, Hasher};
 
 use rustc_hash::FxHashMap;
 
-use super::bits::Bits;
-use super::space::Usages;
+use super::bits::SlotSet;
+use super::space::UsageTable;
 
-/// A configuration: a state of the object, and which pending operations are linearized.
+/// A search configuration: a model state and the set of pending operations that are linearized.
 ///
-/// It holds nothing of operations that have returned. So its size depends on the concurrency of a
-/// history, not on its length.
+/// Operations that have returned are not stored, so the size depends on the concurrency of the
+/// history and not on its length.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Config<B> {
     pub(crate) state: u32,
-    /// The linearized indeterminate operations, counted by kind: a number of `Usages`.
+    /// The `UsageTable` ID of the per-kind counts of linearized indeterminate operations.
     pub(crate) usage: u32,
     /// Pending operations that are linearized.
     pub(crate) linearized: B,
-    /// Pending operations that may return: those that are linearized; observers that met a state
-    /// that explains their result; and overwrites that were pending when another one overwrote,
-    /// because they may have been linearized just before it.
+    /// Pending operations that may return without further steps:
+    ///
+    /// - linearized operations
+    /// - observers whose result matched some state while they were pending
+    /// - overwrites that were pending when another overwrite was linearized, and so can be placed
+    ///   just before it
     pub(crate) satisfied: B,
-    /// Whether the last step was an overwrite that is useless by itself; see [`super::moves`].
+    /// Whether the last step was an overwrite that satisfied no observer. See the `successors`
+    /// module.
     pub(crate) is_idle: bool,
-    /// Its last step in the trail.
+    /// The trail index of the last step that led to this configuration.
     pub(crate) trail: u32,
 }
 
-impl<B: Bits> Config<B> {
-    /// Whether every continuation of the other configuration is possible from this one.
+impl<B: SlotSet> Config<B> {
+    /// Returns whether every continuation of `other` is also possible from this configuration.
     ///
-    /// What is linearized in neither can still be linearized in both. What is linearized only in
-    /// the other is satisfied here, so it was not needed, and may still be used. (An operation that
-    /// changes the state is satisfied only if linearized, so it is linearized in both.)
-    pub(crate) fn covers(&self, other: &Self, usages: &Usages) -> bool {
+    /// An operation that is linearized in neither can still be linearized in both. An operation
+    /// that is linearized only in `other` is already satisfied here, and remains available for
+    /// later use. An update is satisfied only if it is linearized, so both have linearized the same
+    /// updates.
+    pub(crate) fn subsumes(&self, other: &Self, usages: &UsageTable) -> bool {
         self.state == other.state
-            && other.satisfied.is_within(self.satisfied)
-            && self.linearized.is_within(other.linearized)
-            && usages.is_within(self.usage, other.usage)
+            && other.satisfied.is_subset(self.satisfied)
+            && self.linearized.is_subset(other.linearized)
+            && usages.is_subset(self.usage, other.usage)
     }
 
     /// Frees the slot of an operation that has returned.
-    pub(crate) fn forget(&mut self, slot: usize) {
-        self.linearized = self.linearized.without(B::one(slot));
-        self.satisfied = self.satisfied.without(B::one(slot));
+    pub(crate) fn release_slot(&mut self, slot: usize) {
+        self.linearized = self.linearized.difference(B::singleton(slot));
+        self.satisfied = self.satisfied.difference(B::singleton(slot));
     }
 }
 
-impl<B: Bits> PartialEq for Config<B> {
+impl<B: SlotSet> PartialEq for Config<B> {
     fn eq(&self, other: &Self) -> bool {
         (
             self.state,
@@ -66,9 +71,9 @@ impl<B: Bits> PartialEq for Config<B> {
     }
 }
 
-impl<B: Bits> Eq for Config<B> {}
+impl<B: SlotSet> Eq for Config<B> {}
 
-impl<B: Bits> Hash for Config<B> {
+impl<B: SlotSet> Hash for Config<B> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         (
             self.state,
@@ -81,23 +86,24 @@ impl<B: Bits> Hash for Config<B> {
     }
 }
 
-/// Maximum number of configurations of one state that a new one is compared with.
-const COMPARED: usize = 64;
+/// Maximum number of configurations with the same state that a new one is compared with.
+const MAX_COMPARISONS: usize = 64;
 
-/// Removes configurations that others cover.
-pub(crate) fn remove_covered<B: Bits>(configs: &mut Vec<Config<B>>, usages: &Usages) {
+/// Removes duplicates and configurations that another one subsumes. The number of comparisons is
+/// bounded, so some subsumed configurations may remain.
+pub(crate) fn remove_subsumed<B: SlotSet>(configs: &mut Vec<Config<B>>, usages: &UsageTable) {
     if configs.len() < 2 {
         return;
     }
     let mut best: FxHashMap<u32, Vec<Config<B>>> = FxHashMap::default();
     for config in configs.drain(..) {
         let kept = best.entry(config.state).or_default();
-        let from = kept.len().saturating_sub(COMPARED);
-        if kept[from..].iter().any(|k| k.covers(&config, usages)) {
+        let from = kept.len().saturating_sub(MAX_COMPARISONS);
+        if kept[from..].iter().any(|k| k.subsumes(&config, usages)) {
             continue;
         }
-        if kept.len() <= COMPARED {
-            kept.retain(|k| !config.covers(k, usages));
+        if kept.len() <= MAX_COMPARISONS {
+            kept.retain(|k| !config.subsumes(k, usages));
         }
         kept.push(config);
     }

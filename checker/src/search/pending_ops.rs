@@ -1,107 +1,110 @@
-//! Operations that are pending at a position of the history, which moves forward and back.
+//! Tracks the pending operations as a cursor moves forward and backward through the history.
 
-use super::bits::Bits;
+use super::bits::SlotSet;
 use super::problem::{Event, OpId, Problem};
 use crate::model::Role;
 
-/// The pending operations, in sets by role.
+/// The operations that are pending at the cursor, grouped by role.
 pub(crate) struct PendingOps<B> {
-    /// Number of events passed.
+    /// The cursor, as the number of events passed.
     pub(crate) position: usize,
-    /// By slot: its operation.
-    pub(crate) in_slot: Vec<OpId>,
+    /// The operation that occupies each slot.
+    pub(crate) op_by_slot: Vec<OpId>,
     pub(crate) observers: B,
-    pub(crate) overwriters: B,
-    pub(crate) changers: B,
-    /// By slot: identical operations that return earlier. Of identical operations only the one that
-    /// returns first need be tried: to exchange them changes nothing else.
-    preferred: Vec<B>,
+    pub(crate) overwrites: B,
+    pub(crate) updates: B,
+    /// For each slot, the identical pending operations that return earlier. Identical operations
+    /// are interchangeable, so only the one that returns first needs to be tried.
+    earlier_duplicates: Vec<B>,
     /// Number of indeterminate operations of each kind that have been invoked.
-    pub(crate) called: Vec<u32>,
+    pub(crate) indeterminate_counts: Vec<u32>,
 }
 
-impl<B: Bits> PendingOps<B> {
+impl<B: SlotSet> PendingOps<B> {
     pub(crate) fn new(problem: &Problem) -> Self {
         Self {
             position: 0,
-            in_slot: vec![0; problem.width],
+            op_by_slot: vec![0; problem.slot_count],
             observers: B::default(),
-            overwriters: B::default(),
-            changers: B::default(),
-            preferred: vec![B::default(); problem.width],
-            called: vec![0; problem.indeterminate.len()],
+            overwrites: B::default(),
+            updates: B::default(),
+            earlier_duplicates: vec![B::default(); problem.slot_count],
+            indeterminate_counts: vec![0; problem.indeterminate.len()],
         }
     }
 
-    /// Operations that may change the state.
+    /// Returns the pending operations that may change the state.
     pub(crate) fn mutators(&self) -> B {
-        self.overwriters.or(self.changers)
+        self.overwrites.union(self.updates)
     }
 
-    /// Those of them that are not linearized and need be tried.
+    /// Returns the slots of the mutators that are not yet linearized. Among identical operations,
+    /// returns only the one that returns first.
     pub(crate) fn candidates(&self, linearized: B) -> impl Iterator<Item = usize> + '_ {
-        let open = self.mutators().without(linearized);
-        open.each()
-            .filter(move |slot| !self.preferred[*slot].intersects(open))
+        let remaining = self.mutators().difference(linearized);
+        remaining
+            .slots()
+            .filter(move |slot| !self.earlier_duplicates[*slot].intersects(remaining))
     }
 
-    /// Passes the next event.
-    pub(crate) fn forward(&mut self, problem: &Problem) {
+    /// Moves the cursor past the next event.
+    pub(crate) fn advance(&mut self, problem: &Problem) {
         match problem.events[self.position] {
             Event::Call(id) if problem.op(id).is_indeterminate() => {
-                self.called[indeterminate_kind(problem, id)] += 1;
+                self.indeterminate_counts[indeterminate_kind(problem, id)] += 1;
             }
-            Event::Call(id) => self.open(problem, id),
-            Event::Return(id) => self.close(problem.slot(id)),
+            Event::Call(id) => self.insert(problem, id),
+            Event::Return(id) => self.remove(problem.slot(id)),
         }
         self.position += 1;
     }
 
-    /// Goes back before the last event.
-    pub(crate) fn back(&mut self, problem: &Problem) {
+    /// Moves the cursor back by one event.
+    pub(crate) fn rewind(&mut self, problem: &Problem) {
         self.position -= 1;
         match problem.events[self.position] {
             Event::Call(id) if problem.op(id).is_indeterminate() => {
-                self.called[indeterminate_kind(problem, id)] -= 1;
+                self.indeterminate_counts[indeterminate_kind(problem, id)] -= 1;
             }
-            Event::Call(id) => self.close(problem.slot(id)),
-            Event::Return(id) => self.open(problem, id),
+            Event::Call(id) => self.remove(problem.slot(id)),
+            Event::Return(id) => self.insert(problem, id),
         }
     }
 
-    fn open(&mut self, problem: &Problem, id: OpId) {
+    fn insert(&mut self, problem: &Problem, id: OpId) {
         let slot = problem.slot(id);
-        let bit = B::one(slot);
-        self.in_slot[slot] = id;
-        if problem.role(id) == Role::Observes {
-            self.observers = self.observers.or(bit);
+        let bit = B::singleton(slot);
+        self.op_by_slot[slot] = id;
+        if problem.role(id) == Role::Observer {
+            self.observers = self.observers.union(bit);
             return;
         }
-        self.preferred[slot] = B::default();
-        for other in self.mutators().each() {
-            let other_id = self.in_slot[other];
+        self.earlier_duplicates[slot] = B::default();
+        for other in self.mutators().slots() {
+            let other_id = self.op_by_slot[other];
             if problem.kinds[other_id as usize] != problem.kinds[id as usize] {
                 continue;
             }
             if problem.op(other_id).ret < problem.op(id).ret {
-                self.preferred[slot] = self.preferred[slot].or(B::one(other));
+                self.earlier_duplicates[slot] =
+                    self.earlier_duplicates[slot].union(B::singleton(other));
             } else {
-                self.preferred[other] = self.preferred[other].or(bit);
+                self.earlier_duplicates[other] = self.earlier_duplicates[other].union(bit);
             }
         }
         match problem.role(id) {
-            Role::Overwrites => self.overwriters = self.overwriters.or(bit),
-            _ => self.changers = self.changers.or(bit),
+            Role::Overwrite => self.overwrites = self.overwrites.union(bit),
+            _ => self.updates = self.updates.union(bit),
         }
     }
 
-    fn close(&mut self, slot: usize) {
-        let bit = B::one(slot);
-        self.observers = self.observers.without(bit);
-        self.overwriters = self.overwriters.without(bit);
-        self.changers = self.changers.without(bit);
-        for other in self.mutators().each() {
-            self.preferred[other] = self.preferred[other].without(bit);
+    fn remove(&mut self, slot: usize) {
+        let bit = B::singleton(slot);
+        self.observers = self.observers.difference(bit);
+        self.overwrites = self.overwrites.difference(bit);
+        self.updates = self.updates.difference(bit);
+        for other in self.mutators().slots() {
+            self.earlier_duplicates[other] = self.earlier_duplicates[other].difference(bit);
         }
     }
 }

@@ -1,19 +1,19 @@
-//! Both searches agree with the definition of linearizability, despite all reductions.
+//! Tests both search strategies and their reductions against a brute-force linearizability check.
 
 use rand::RngExt;
 
 use super::*;
 use crate::model::Role;
 use crate::model::{Register, RegisterOp};
-use crate::oracle::{Random, Shape, for_each_case, is_linearizable, one_in, pick};
+use crate::oracle::{HistoryShape, SeededRng, choose, for_each_case, is_linearizable, one_in};
 
 const REGISTER: Register<u8> = Register { initial: 0 };
 
-/// Few values, so that the same one is written often.
-fn register(random: &mut Random) -> Vec<Timed<RegisterOp<u8>>> {
+/// Generates a register history with few distinct values, so that duplicate writes are common.
+fn random_register_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>>> {
     let mut value = 0;
-    let shape = Shape::draw(random);
-    let mut ops = shape.fill(random, |random, is_known, has_effect| {
+    let shape = HistoryShape::generate(random);
+    let mut ops = shape.build_history(random, |random, is_known, has_effect| {
         let mut any = || random.random_range(0..3);
         let (a, b) = (any(), any());
         let is_same = a == value;
@@ -45,7 +45,7 @@ fn register(random: &mut Random) -> Vec<Timed<RegisterOp<u8>>> {
     ops
 }
 
-/// A counter: no operation overwrites, and many are identical.
+/// A counter model. It has no overwrites, and many of its operations are identical.
 struct Sum;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -72,15 +72,15 @@ impl Model for Sum {
 
     fn role(&self, op: &SumOp) -> Role {
         match op {
-            SumOp::Add(_) => Role::Changes,
-            SumOp::Read(_) => Role::Observes,
+            SumOp::Add(_) => Role::Update,
+            SumOp::Read(_) => Role::Observer,
         }
     }
 }
 
-fn sum(random: &mut Random) -> Vec<Timed<SumOp>> {
+fn random_sum_history(random: &mut SeededRng) -> Vec<TimedOp<SumOp>> {
     let mut total = 0;
-    let mut ops = Shape::draw(random).fill(random, |random, _, has_effect| {
+    let mut ops = HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
         let n = random.random_range(1..3);
         if one_in(random, 2) {
             return SumOp::Read(total);
@@ -97,7 +97,8 @@ fn sum(random: &mut Random) -> Vec<Timed<SumOp>> {
     ops
 }
 
-/// A bag: any value may be taken. Nondeterministic if the taken value is unknown.
+/// A multiset model from which any value may be taken. It is nondeterministic if the taken value is
+/// unknown.
 struct Bag;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -140,10 +141,10 @@ impl Model for Bag {
     }
 }
 
-fn bag(random: &mut Random) -> Vec<Timed<BagOp>> {
+fn random_bag_history(random: &mut SeededRng) -> Vec<TimedOp<BagOp>> {
     let mut bag: Vec<u8> = Vec::new();
-    let mut ops = Shape::draw(random).fill(random, |random, _, has_effect| {
-        let taken = pick(random, &bag).copied();
+    let mut ops = HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
+        let taken = choose(random, &bag).copied();
         match taken {
             Some(taken) if one_in(random, 2) => {
                 bag.retain(|n| *n != taken || !has_effect);
@@ -167,41 +168,42 @@ fn bag(random: &mut Random) -> Vec<Timed<BagOp>> {
     ops
 }
 
-/// Compares the outcome of each search with the definition.
-fn agree<M: Model>(model: &M, ops: &[Timed<M::Op>], seed: u64) -> bool
+/// Asserts that every search strategy agrees with brute force. Returns whether `ops` is
+/// linearizable.
+fn assert_searches_agree<M: Model>(model: &M, ops: &[TimedOp<M::Op>], seed: u64) -> bool
 where
     M::Op: std::fmt::Debug,
 {
     let expected = is_linearizable(model, ops);
     let problem = Problem::new(model, ops);
-    let mut states = ModelStates::new(model, ops);
-    let space = RefCell::new(Space::new(&mut states));
-    let mut depth = Depth::<u64>::new(&problem, &space, true);
-    let mut breadth = Breadth::<u128>::new(&problem, &space, true);
-    let mut wide = Breadth::<Wide>::new(&problem, &space, false);
+    let mut states = ModelAdapter::new(model, ops);
+    let space = RefCell::new(StateSpace::new(&mut states));
+    let mut depth = DepthFirstSearch::<u64>::new(&problem, &space, true);
+    let mut breadth = BreadthFirstSearch::<u128>::new(&problem, &space, true);
+    let mut wide = BreadthFirstSearch::<WideSlotSet>::new(&problem, &space, false);
     let mut all_stuck = Vec::new();
-    let searches: [(&str, &mut dyn Search); 3] = [
+    let searches: [(&str, &mut dyn IncrementalSearch); 3] = [
         ("depth", &mut depth),
         ("breadth", &mut breadth),
         ("wide", &mut wide),
     ];
     for (name, search) in searches {
         match search.advance(u64::MAX) {
-            Some(Outcome::Possible(order)) => {
+            Some(SearchOutcome::Linearizable(order)) => {
                 assert!(
                     expected,
                     "seed {seed}, {name}: {ops:#?} is not linearizable"
                 );
                 if name != "wide" {
-                    let flaw = verify(model, ops, &order);
-                    assert_eq!(flaw, Ok(()), "seed {seed}, {name}: {order:?} of {ops:#?}");
+                    let result = verify(model, ops, &order);
+                    assert_eq!(result, Ok(()), "seed {seed}, {name}: {order:?} of {ops:#?}");
                 }
             }
-            Some(Outcome::Stuck(stuck)) => {
+            Some(SearchOutcome::NotLinearizable(stuck)) => {
                 assert!(!expected, "seed {seed}, {name}: {ops:#?}");
                 all_stuck.push(stuck);
             }
-            None => panic!("seed {seed}, {name}: no end"),
+            None => panic!("seed {seed}, {name}: the search did not finish"),
         }
     }
     all_stuck.dedup();
@@ -212,18 +214,20 @@ where
     expected
 }
 
-fn agree_on<M: Model>(model: &M, history: impl Fn(&mut Random) -> Vec<Timed<M::Op>>)
-where
+fn assert_agree_on_random_histories<M: Model>(
+    model: &M,
+    history: impl Fn(&mut SeededRng) -> Vec<TimedOp<M::Op>>,
+) where
     M::Op: std::fmt::Debug,
 {
     let verdicts = std::cell::Cell::new([0u64; 2]);
     for_each_case(|seed, random| {
-        let is_linearizable = agree(model, &history(random), seed);
+        let is_linearizable = assert_searches_agree(model, &history(random), seed);
         let mut counts = verdicts.get();
         counts[usize::from(is_linearizable)] += 1;
         verdicts.set(counts);
     });
-    // Else the histories would test one direction only.
+    // The generator must produce enough valid and enough invalid histories.
     let [invalid, valid] = verdicts.get();
     assert!(
         invalid * 10 > valid && valid * 10 > invalid,
@@ -232,22 +236,22 @@ where
 }
 
 #[test]
-fn registers_with_repeated_values() {
-    agree_on(&REGISTER, register);
+fn matches_brute_force_on_registers() {
+    assert_agree_on_random_histories(&REGISTER, random_register_history);
 }
 
 #[test]
-fn sums() {
-    agree_on(&Sum, sum);
+fn matches_brute_force_on_counters() {
+    assert_agree_on_random_histories(&Sum, random_sum_history);
 }
 
 #[test]
-fn nondeterministic_bags() {
-    agree_on(&Bag, bag);
+fn matches_brute_force_on_nondeterministic_bags() {
+    assert_agree_on_random_histories(&Bag, random_bag_history);
 }
 
-fn reads(count: u32, last: u8) -> Vec<Timed<RegisterOp<u8>>> {
-    let read = |n: u32| Timed {
+fn concurrent_reads(count: u32, last: u8) -> Vec<TimedOp<RegisterOp<u8>>> {
+    let read = |n: u32| TimedOp {
         call: n,
         ret: count + n,
         op: RegisterOp::Read(if n + 1 == count { last } else { 0 }),
@@ -256,31 +260,47 @@ fn reads(count: u32, last: u8) -> Vec<Timed<RegisterOp<u8>>> {
 }
 
 #[test]
-fn there_is_room_for_2048_at_once() {
+fn supports_up_to_2048_pending_ops() {
     for count in [1, 64, 65, 128, 129, 2_047, 2_048] {
-        let Found::Linearizable(order) = search(&REGISTER, &reads(count, 0), &Budget::AMPLE, true)
-        else {
+        let SearchResult::Linearizable(order) = search(
+            &REGISTER,
+            &concurrent_reads(count, 0),
+            &Budget::DEFAULT,
+            true,
+        ) else {
             panic!("{count} reads of the initial value");
         };
-        assert_eq!(verify(&REGISTER, &reads(count, 0), &order), Ok(()));
-        let found = search(&REGISTER, &reads(count, 1), &Budget::AMPLE, false);
+        assert_eq!(
+            verify(&REGISTER, &concurrent_reads(count, 0), &order),
+            Ok(())
+        );
+        let result = search(
+            &REGISTER,
+            &concurrent_reads(count, 1),
+            &Budget::DEFAULT,
+            false,
+        );
         let stuck = count - 1;
-        assert_eq!(found, Found::Impossible { stuck });
+        assert_eq!(result, SearchResult::NotLinearizable { op: stuck });
     }
-    let undecided = Found::Undecided(Stopped {
+    let undecided = SearchResult::Undecided(SearchProgress {
         position: 0,
         explored: 0,
         events: 2 * 2_049,
-        standstill: None,
-        lacking: Exhausted::Room,
+        hotspot: None,
+        exhausted: Exhausted::PendingOps,
     });
-    let found = search(&REGISTER, &reads(2_049, 0), &Budget::AMPLE, false);
-    assert_eq!(found, undecided);
+    let result = search(
+        &REGISTER,
+        &concurrent_reads(2_049, 0),
+        &Budget::DEFAULT,
+        false,
+    );
+    assert_eq!(result, undecided);
 }
 
-/// Sequential writes.
-fn writes(count: u32) -> Vec<Timed<RegisterOp<u8>>> {
-    let write = |n: u32| Timed {
+fn sequential_writes(count: u32) -> Vec<TimedOp<RegisterOp<u8>>> {
+    let write = |n: u32| TimedOp {
         call: 2 * n,
         ret: 2 * n + 1,
         op: RegisterOp::Write((n % 3) as u8),
@@ -289,39 +309,40 @@ fn writes(count: u32) -> Vec<Timed<RegisterOp<u8>>> {
 }
 
 #[test]
-fn a_search_without_time_says_how_far_it_got() {
-    // The first slice has one step, each other twice as many as the one before.
-    let found = Budget::AMPLE.share(2 * 511 * COST - 1, |budget| {
-        search(&REGISTER, &writes(1_000), budget, false)
+fn reports_progress_when_steps_are_exhausted() {
+    // The first slice has one step, and each later slice doubles it.
+    let result = Budget::DEFAULT.with_step_limit(2 * 511 * STEP_COST - 1, |budget| {
+        search(&REGISTER, &sequential_writes(1_000), budget, false)
     });
-    let undecided = Found::Undecided(Stopped {
+    let undecided = SearchResult::Undecided(SearchProgress {
         position: 1_021,
-        // Four steps per write: its invocation, that it must return, its linearization, its return.
+        // Each write takes four steps: invoke, start the return, linearize, finish the return.
         explored: 255,
         events: 2_000,
-        standstill: None,
-        lacking: Exhausted::Steps,
+        hotspot: None,
+        exhausted: Exhausted::Steps,
     });
-    assert_eq!(found, undecided);
+    assert_eq!(result, undecided);
 }
 
 #[test]
-fn both_searches_know_where_they_are() {
-    let ops = writes(1_000);
+fn both_searches_report_their_position() {
+    let ops = sequential_writes(1_000);
     let problem = Problem::new(&REGISTER, &ops);
-    let mut states = ModelStates::new(&REGISTER, &ops);
-    let space = RefCell::new(Space::new(&mut states));
-    let mut breadth = Breadth::<u64>::new(&problem, &space, false);
-    let mut depth = Depth::<u64>::new(&problem, &space, false);
+    let mut states = ModelAdapter::new(&REGISTER, &ops);
+    let space = RefCell::new(StateSpace::new(&mut states));
+    let mut breadth = BreadthFirstSearch::<u64>::new(&problem, &space, false);
+    let mut depth = DepthFirstSearch::<u64>::new(&problem, &space, false);
     assert_eq!((breadth.position(), depth.position()), (0, 0));
     assert!(breadth.advance(400).is_none() && depth.advance(100).is_none());
     assert_eq!((breadth.position(), depth.position()), (200, 199));
 }
 
-/// Many orders explain all operations but the last, which none explains.
-fn many_orders() -> Vec<Timed<BagOp>> {
+/// Returns a history whose prefix has many linearizations, but whose last operation fails in all of
+/// them.
+fn expensive_invalid_history() -> Vec<TimedOp<BagOp>> {
     let mut ops: Vec<_> = (0..12)
-        .map(|n| Timed {
+        .map(|n| TimedOp {
             call: n,
             ret: 100 + n,
             op: if n % 2 == 0 {
@@ -331,7 +352,7 @@ fn many_orders() -> Vec<Timed<BagOp>> {
             },
         })
         .collect();
-    ops.push(Timed {
+    ops.push(TimedOp {
         call: 200,
         ret: 201,
         op: BagOp::Take(99),
@@ -340,60 +361,67 @@ fn many_orders() -> Vec<Timed<BagOp>> {
 }
 
 #[test]
-fn a_search_without_memory_says_so() {
+fn reports_hotspot_when_memory_is_exhausted() {
     let budget = Budget::new(20_000, &|| false);
-    let found = search(&Bag, &many_orders(), &budget, false);
-    let Found::Undecided(Stopped {
+    let result = search(&Bag, &expensive_invalid_history(), &budget, false);
+    let SearchResult::Undecided(SearchProgress {
         position,
         explored,
-        standstill: Some(place),
-        lacking,
+        hotspot: Some(hotspot),
+        exhausted: lacking,
         ..
-    }) = found
+    }) = result
     else {
-        panic!("{found:?} in 20 kB");
+        panic!("{result:?} in 20 kB");
     };
     assert_eq!((position, lacking), (201, Exhausted::Memory));
-    // The search does not get past the first return of twelve pending operations.
-    assert_eq!((explored, place.open), (12, 12));
-    let found = search(&Bag, &many_orders(), &Budget::AMPLE, false);
-    assert!(matches!(found, Found::Impossible { stuck: 12, .. }));
+    // The breadth-first search stalls at the first return, where twelve operations are pending.
+    assert_eq!((explored, hotspot.pending_ops), (12, 12));
+    let result = search(&Bag, &expensive_invalid_history(), &Budget::DEFAULT, false);
+    assert!(matches!(
+        result,
+        SearchResult::NotLinearizable { op: 12, .. }
+    ));
 }
 
 #[test]
-fn operations_that_never_ended_hold_a_search_up_as_well() {
-    let mut ops = many_orders();
+fn hotspot_counts_indeterminate_ops() {
+    let mut ops = expensive_invalid_history();
     for timed in &mut ops[..6] {
         timed.ret = crate::timed::NEVER;
     }
-    let found = search(&Bag, &ops, &Budget::new(20_000, &|| false), false);
-    let Found::Undecided(stopped) = found else {
-        panic!("{found:?} in 20 kB");
+    let result = search(&Bag, &ops, &Budget::new(20_000, &|| false), false);
+    let SearchResult::Undecided(progress) = result else {
+        panic!("{result:?} in 20 kB");
     };
-    let place = stopped.standstill;
-    assert_eq!(place.map(|place| place.open), Some(12), "{stopped:?}");
+    let hotspot = progress.hotspot;
+    assert_eq!(
+        hotspot.map(|place| place.pending_ops),
+        Some(12),
+        "{progress:?}"
+    );
 }
 
 #[test]
-fn what_a_search_occupies_is_known_roughly() {
-    // At least the size of the data, and at most twice that of tables with room for growth.
-    let is_about = |bytes: usize, least: usize| (least..=4 * least).contains(&bytes);
+fn memory_estimates_are_plausible() {
+    // Allow up to four times the size of the data, because tables have spare capacity.
+    let is_about = |bytes: usize, min_bytes: usize| (min_bytes..=4 * min_bytes).contains(&bytes);
     let mut trail = trail::Trail::new(true);
     (0..1_000).for_each(|n| _ = trail.push(n, n, n as usize, 0));
-    assert!(is_about(trail.bytes(), 1_000 * 16));
-    let mut usages = space::Usages::new();
-    (0..100).fold(0, |usage, kind| usages.with(usage, kind % 2));
-    assert!(is_about(usages.bytes(), 100 * 40));
+    assert!(is_about(trail.memory_bytes(), 1_000 * 16));
+    let mut usages = space::UsageTable::new();
+    (0..100).fold(0, |usage, kind| usages.increment(usage, kind % 2));
+    assert!(is_about(usages.memory_bytes(), 100 * 40));
 
-    let ops = many_orders();
+    let ops = expensive_invalid_history();
     let problem = Problem::new(&Bag, &ops);
-    let mut states = ModelStates::new(&Bag, &ops);
-    let space = RefCell::new(Space::new(&mut states));
-    let mut breadth = Breadth::<u64>::new(&problem, &space, true);
-    let mut depth = Depth::<u64>::new(&problem, &space, true);
+    let mut states = ModelAdapter::new(&Bag, &ops);
+    let space = RefCell::new(StateSpace::new(&mut states));
+    let mut breadth = BreadthFirstSearch::<u64>::new(&problem, &space, true);
+    let mut depth = DepthFirstSearch::<u64>::new(&problem, &space, true);
     breadth.advance(600);
     depth.advance(600);
-    let bytes = [breadth.bytes(), depth.bytes()];
+    let bytes = [breadth.memory_bytes(), depth.memory_bytes()];
     assert!(
         is_about(bytes[0], 60_000) && is_about(bytes[1], 20_000),
         "{bytes:?}"

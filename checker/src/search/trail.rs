@@ -1,37 +1,39 @@
-//! The steps that led to each configuration, from which a linearization is built.
+//! Records the steps that led to each configuration, so that a linearization can be rebuilt.
 
 use super::problem::OpId;
 
-/// Steps, each linked to the previous one.
+/// An arena of search steps, each linked to its predecessor. A disabled trail records nothing.
 pub(crate) struct Trail {
-    is_on: bool,
+    is_enabled: bool,
     steps: Vec<Step>,
 }
 
-/// A linearized operation.
+/// A search step that linearized one operation.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Step {
     previous: u32,
     pub(crate) id: OpId,
-    /// Number of events passed before.
+    /// Number of events passed before this step.
     pub(crate) position: u32,
-    /// The state afterwards.
+    /// The ID of the state after this step.
     pub(crate) state: u32,
 }
 
 impl Trail {
-    /// The empty trail.
+    /// The index that represents the empty path.
     pub(crate) const ROOT: u32 = u32::MAX;
 
-    pub(crate) fn new(is_on: bool) -> Self {
+    pub(crate) fn new(is_enabled: bool) -> Self {
         Self {
-            is_on,
+            is_enabled,
             steps: Vec::new(),
         }
     }
 
+    /// Records a step that follows `previous` and returns its index, or `ROOT` if the trail is
+    /// disabled.
     pub(crate) fn push(&mut self, previous: u32, id: OpId, position: usize, state: u32) -> u32 {
-        if !self.is_on {
+        if !self.is_enabled {
             return Self::ROOT;
         }
         self.steps.push(Step {
@@ -43,8 +45,8 @@ impl Trail {
         self.steps.len() as u32 - 1
     }
 
-    /// The steps up to this one, in order; `None` unless the trail is on.
-    pub(crate) fn to(&self, mut at: u32) -> Option<Vec<Step>> {
+    /// Returns the steps from the root to the index `at`, or `None` if the trail is disabled.
+    pub(crate) fn path(&self, mut at: u32) -> Option<Vec<Step>> {
         let mut steps = Vec::new();
         while at != Self::ROOT {
             let step = self.steps[at as usize];
@@ -52,10 +54,10 @@ impl Trail {
             steps.push(step);
         }
         steps.reverse();
-        self.is_on.then_some(steps)
+        self.is_enabled.then_some(steps)
     }
 
-    pub(crate) fn bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.steps.capacity() * size_of::<Step>()
     }
 }

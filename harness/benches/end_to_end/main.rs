@@ -1,13 +1,15 @@
-//! What whole runs cost: operations a second, start-up, memory.
+//! End-to-end benchmarks of throughput, startup time and memory usage.
 //!
-//! Measures the `splitbrain` binary from outside, beside a baseline of the same run: a line sent to
-//! `cat` and back, one at a time, without any harness. `cargo bench -p harness --bench end_to_end`;
-//! with `-- echo`, `routing`, `journals` or `nodes` only that part.
+//! Measures the `splitbrain` binary as a subprocess. The throughput baseline is the round-trip rate
+//! of single lines through `cat`, without the harness.
+//!
+//! Run with `cargo bench -p harness --bench
+//! end_to_end`. To run only one part, pass `echo`, `routing`, `journals` or `nodes` after `--`.
 
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,
-    reason = "measures and prints"
+    reason = "benchmarks read the clock and print their results"
 )]
 
 mod scale;
@@ -28,18 +30,20 @@ fn main() {
         .collect();
     let number = |text: &String| text.parse().expect("a number");
     match &args[..] {
-        [role, count, hops] if role == "relay" => scale::relay(number(count), number(hops)),
-        [role, workload] if role == "thousand" => scale::thousand(workload),
-        wanted => {
+        [role, count, hops] if role == "relay" => {
+            scale::run_relay_node(number(count), number(hops))
+        }
+        [role, workload] if role == "thousand" => scale::run_thousand_nodes(workload),
+        selected => {
             let scratch = tempfile::tempdir().expect("a directory");
             let parts: [(_, fn(&Path)); 4] = [
-                ("echo", echoes),
-                ("routing", scale::routing),
-                ("journals", scale::journals),
-                ("nodes", |_| scale::nodes()),
+                ("echo", bench_echo),
+                ("routing", scale::bench_routing),
+                ("journals", scale::bench_journals),
+                ("nodes", |_| scale::bench_many_nodes()),
             ];
             for (name, part) in parts {
-                if wanted.is_empty() || wanted.iter().any(|word| word == name) {
+                if selected.is_empty() || selected.iter().any(|arg| arg == name) {
                     part(scratch.path());
                 }
             }
@@ -47,11 +51,11 @@ fn main() {
     }
 }
 
-fn echoes(scratch: &Path) {
-    let baseline = ping_pong_per_s(20_000);
+fn bench_echo(scratch: &Path) {
+    let baseline = baseline_round_trips_per_s(20_000);
     println!("baseline: {baseline:.0} lines/s to `cat` and back, one at a time\n");
     for (nodes, clients) in [(1, 25), (25, 25), (5, 100)] {
-        let verdict = echo(scratch, nodes, clients, 5.0);
+        let verdict = run_echo(scratch, nodes, clients, 5.0);
         let ops = verdict["stats"]["ops"]["ok"].as_f64().expect("a number");
         let per_s = ops / 5.0;
         println!(
@@ -62,18 +66,18 @@ fn echoes(scratch: &Path) {
     }
     println!(
         "\nstart to first message: median {:.0} ms of 11",
-        first_message_ms(scratch, 11)
+        median_first_message_ms(scratch, 11)
     );
     println!(
         "start to verdict on 100 operations: median {:.1} ms of 41",
-        verdict_ms(scratch, 41)
+        median_check_ms(scratch, 41)
     );
-    let (messages, peak_mb) = memory(scratch);
+    let (messages, peak_mb) = measure_peak_memory(scratch);
     println!("memory: {peak_mb:.0} MB at most for a run of {messages} messages");
 }
 
-/// One line at a time through two pipes.
-fn ping_pong_per_s(rounds: u32) -> f64 {
+/// Returns the round trips per second of single lines through `cat`.
+fn baseline_round_trips_per_s(rounds: u32) -> f64 {
     let mut cat = Command::new("cat")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -82,21 +86,21 @@ fn ping_pong_per_s(rounds: u32) -> f64 {
     let mut stdin = cat.stdin.take().expect("piped");
     let mut stdout = BufReader::new(cat.stdout.take().expect("piped"));
     let mut line = String::new();
-    let begun = Instant::now();
+    let start = Instant::now();
     for _ in 0..rounds {
         stdin
             .write_all(&[b"x".repeat(80), b"\n".to_vec()].concat())
-            .expect("written");
+            .expect("write to cat");
         line.clear();
         stdout.read_line(&mut line).expect("read");
     }
-    let per_s = f64::from(rounds) / begun.elapsed().as_secs_f64();
+    let per_s = f64::from(rounds) / start.elapsed().as_secs_f64();
     drop(stdin);
-    cat.wait().expect("cat ends");
+    cat.wait().expect("cat exits");
     per_s
 }
 
-fn command(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Command {
+fn echo_command(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Command {
     let mut command = Command::new(BIN);
     command
         .current_dir(scratch)
@@ -118,8 +122,8 @@ fn command(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Comma
     command
 }
 
-fn echo(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Value {
-    let out = command(scratch, nodes, clients, time_limit_s)
+fn run_echo(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Value {
+    let out = echo_command(scratch, nodes, clients, time_limit_s)
         .output()
         .expect("splitbrain");
     let verdict: Value = serde_json::from_slice(&out.stdout).expect("a verdict");
@@ -127,10 +131,10 @@ fn echo(scratch: &Path, nodes: u32, clients: u32, time_limit_s: f64) -> Value {
     verdict
 }
 
-/// From the start of the process to its end with a verdict on a short history.
-fn verdict_ms(scratch: &Path, count: usize) -> f64 {
+/// Returns the median run time of `splitbrain check` on a history of 100 operations.
+fn median_check_ms(scratch: &Path, count: usize) -> f64 {
     let file = scratch.join("history.jsonl");
-    // Two processes that always overlap.
+    // The operations of the two processes always overlap.
     let event = |n: usize, kind: &str| {
         let process = n % 2;
         format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"write\",\"value\":{n}}}\n")
@@ -139,29 +143,29 @@ fn verdict_ms(scratch: &Path, count: usize) -> f64 {
     for n in 1..100 {
         history += &(event(n, "invoke") + &event(n - 1, "ok"));
     }
-    std::fs::write(&file, history + &event(99, "ok")).expect("written");
-    let mut took_ms: Vec<f64> = (0..count)
+    std::fs::write(&file, history + &event(99, "ok")).expect("write the history");
+    let mut durations_ms: Vec<f64> = (0..count)
         .map(|_| {
-            let begun = Instant::now();
+            let start = Instant::now();
             let output = Command::new(BIN)
                 .arg("check")
                 .arg(&file)
                 .args(["--model", "register"])
                 .output()
-                .expect("it runs");
+                .expect("run splitbrain");
             assert!(output.status.success(), "{output:?}");
-            begun.elapsed().as_secs_f64() * 1000.0
+            start.elapsed().as_secs_f64() * 1000.0
         })
         .collect();
-    took_ms.sort_by(f64::total_cmp);
-    took_ms[count / 2]
+    durations_ms.sort_by(f64::total_cmp);
+    durations_ms[count / 2]
 }
 
-/// From the start of the process to the first message that it says it sends.
-fn first_message_ms(scratch: &Path, runs: usize) -> f64 {
+/// Returns the median time from spawning `splitbrain test` until it logs its first message.
+fn median_first_message_ms(scratch: &Path, runs: usize) -> f64 {
     let mut times: Vec<f64> = (0..runs)
         .map(|_| {
-            let begun = Instant::now();
+            let start = Instant::now();
             let mut child = Command::new(BIN)
                 .current_dir(scratch)
                 .args(["test", "-w", "echo", "--bin", BIN, "--node-count", "1"])
@@ -180,10 +184,10 @@ fn first_message_ms(scratch: &Path, runs: usize) -> f64 {
             let mut stderr = BufReader::new(child.stderr.take().expect("piped"));
             let mut line = String::new();
             stderr.read_line(&mut line).expect("a line");
-            let elapsed = begun.elapsed();
+            let elapsed = start.elapsed();
             assert!(line.contains("init"), "the first message is init: {line}");
-            std::io::copy(&mut stderr, &mut std::io::sink()).expect("read to its end");
-            child.wait().expect("it ends");
+            std::io::copy(&mut stderr, &mut std::io::sink()).expect("drain stderr");
+            child.wait().expect("splitbrain exits");
             elapsed.as_secs_f64() * 1000.0
         })
         .collect();
@@ -191,11 +195,12 @@ fn first_message_ms(scratch: &Path, runs: usize) -> f64 {
     times[runs / 2]
 }
 
-/// Peak memory of the harness itself, as it says at its end, for a run of a million messages.
-fn memory(scratch: &Path) -> (u64, f64) {
+/// Returns the message count and the harness's peak memory in MB for a run of at least a million
+/// messages.
+fn measure_peak_memory(scratch: &Path) -> (u64, f64) {
     let mut seconds = 20.0;
     loop {
-        let (verdict, peak_mb) = verdict_and_peak_mb(&mut command(scratch, 5, 100, seconds));
+        let (verdict, peak_mb) = run_with_peak_rss(&mut echo_command(scratch, 5, 100, seconds));
         let messages = verdict["stats"]["messages"]["all"]
             .as_u64()
             .expect("a number");
@@ -206,26 +211,27 @@ fn memory(scratch: &Path) -> (u64, f64) {
     }
 }
 
-/// Runs `splitbrain test`, and follows its memory until it ends.
-fn verdict_and_peak_mb(command: &mut Command) -> (Value, f64) {
+/// Runs `splitbrain test` and polls its memory until it exits. Returns the verdict and the peak RSS
+/// in MB.
+fn run_with_peak_rss(command: &mut Command) -> (Value, f64) {
     let child = command
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
         .expect("splitbrain");
     let pid = child.id();
-    let output = std::thread::spawn(|| child.wait_with_output().expect("it ends"));
-    let mut most_kb = 0;
-    while let Some(kb) = peak_kb(pid) {
-        most_kb = most_kb.max(kb);
+    let output = std::thread::spawn(|| child.wait_with_output().expect("splitbrain exits"));
+    let mut max_kb = 0;
+    while let Some(kb) = peak_rss_kb(pid) {
+        max_kb = max_kb.max(kb);
         std::thread::sleep(std::time::Duration::from_millis(10));
     }
-    let verdict = serde_json::from_slice(&output.join().expect("its output").stdout);
-    (verdict.expect("a verdict"), most_kb as f64 / 1024.0)
+    let verdict = serde_json::from_slice(&output.join().expect("the thread does not panic").stdout);
+    (verdict.expect("a verdict"), max_kb as f64 / 1024.0)
 }
 
-/// `VmHWM` of a process that has not ended.
-fn peak_kb(pid: u32) -> Option<u64> {
+/// Returns the peak resident set size (`VmHWM`) of a process, or `None` if it has exited.
+fn peak_rss_kb(pid: u32) -> Option<u64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let line = status.lines().find_map(|l| l.strip_prefix("VmHWM:"))?;
     line.trim().trim_end_matches(" kB").parse().ok()

@@ -1,4 +1,5 @@
-//! Many messages and many nodes. This program is also the node that makes the messages.
+//! Benchmarks with many messages or many nodes. The benchmark binary also acts as the node that
+//! generates the traffic.
 
 use std::io::{BufRead, BufReader, BufWriter, Write};
 use std::path::Path;
@@ -11,13 +12,14 @@ use workloads::RunOptions;
 use workloads::options::Fault;
 use workloads::random::Seed;
 
-use super::{BIN, peak_kb, verdict_and_peak_mb};
+use super::{BIN, peak_rss_kb, run_with_peak_rss};
 
-/// Messages a second between nodes that pass 2,500 of them on without end, in real time.
-pub(super) fn routing(scratch: &Path) {
+/// Measures routing throughput in real time, while five nodes relay about 2,500 messages
+/// indefinitely.
+pub(super) fn bench_routing(scratch: &Path) {
     for (latency, flag) in [("no", "--latency 0"), ("the default", "")] {
         let flags = format!("--time real --time-limit 5 --rate 5 --recovery 0 {flag}");
-        let (verdict, _) = relay_run(scratch, &flags, "100 1000000000");
+        let (verdict, _) = run_relay_test(scratch, &flags, "100 1000000000");
         let messages = verdict["stats"]["messages"]["servers"].as_f64();
         let wall_s = verdict["stats"]["wall_s"].as_f64().expect("a number");
         let per_s = messages.expect("a number") / wall_s;
@@ -25,30 +27,32 @@ pub(super) fn routing(scratch: &Path) {
     }
 }
 
-/// Peak memory of the harness, with its page, when many messages are lost.
-pub(super) fn journals(scratch: &Path) {
+/// Measures the peak memory of the harness, including HTML report generation, under heavy message
+/// loss.
+pub(super) fn bench_journals(scratch: &Path) {
     for seconds in [50, 250] {
         let flags = format!(
             "--time-limit {seconds} --rate 10 --latency 5 --loss 0.3 --nemesis partition,duplicate"
         );
-        let (verdict, peak_mb) = relay_run(scratch, &flags, "1000 4");
+        let (verdict, peak_mb) = run_relay_test(scratch, &flags, "1000 4");
         let [sent, lost] = ["servers", "dropped"].map(|name| &verdict["stats"]["messages"][name]);
         println!("journal of {sent} messages between nodes, {lost} lost: {peak_mb:.0} MB at most");
     }
 }
 
-fn relay_run(scratch: &Path, flags: &str, relay: &str) -> (Value, f64) {
+fn run_relay_test(scratch: &Path, flags: &str, relay: &str) -> (Value, f64) {
     let mut command = Command::new(BIN);
     command
         .current_dir(scratch)
         .args("test -w g-set --node-count 5 --seed 1 --format json --bin".split(' '))
         .arg(std::env::current_exe().expect("this program"))
         .args(format!("{flags} -- relay {relay}").split_whitespace());
-    verdict_and_peak_mb(&mut command)
+    run_with_peak_rss(&mut command)
 }
 
-/// A node of a ring: each request of a client starts `count` messages, which make `hops` hops.
-pub(super) fn relay(count: u64, hops: u64) {
+/// Runs a node in a ring. Each client request starts `count` messages, which are forwarded `hops`
+/// times.
+pub(super) fn run_relay_node(count: u64, hops: u64) {
     let mut input = BufReader::with_capacity(1 << 16, std::io::stdin());
     let mut output = BufWriter::with_capacity(1 << 16, std::io::stdout());
     let (mut line, mut head) = (String::new(), String::new());
@@ -59,30 +63,31 @@ pub(super) fn relay(count: u64, hops: u64) {
             (count, hops) = (1, left.expect("a number"));
         } else {
             let message: Value = serde_json::from_str(&line).expect("a message");
-            let (id, asked) = (&message["dest"], &message["body"]);
-            if let Some(ids) = asked["node_ids"].as_array() {
+            let (id, request) = (&message["dest"], &message["body"]);
+            if let Some(ids) = request["node_ids"].as_array() {
                 let next = ids.iter().cycle().skip_while(|other| *other != id).nth(1);
                 let next = next.expect("a node");
                 head = format!(r#"{{"src":{id},"dest":{next},"body":{{"type":"relay","hops":"#);
                 count = 0;
             }
-            let kind = format!("{}_ok", asked["type"].as_str().expect("a type"));
-            let body = json!({"type": kind, "in_reply_to": asked["msg_id"], "value": []});
+            let kind = format!("{}_ok", request["type"].as_str().expect("a type"));
+            let body = json!({"type": kind, "in_reply_to": request["msg_id"], "value": []});
             let reply = json!({"src": id, "dest": message["src"], "body": body});
-            writeln!(output, "{reply}").expect("written");
+            writeln!(output, "{reply}").expect("write to stdout");
         }
         for _ in 0..count * u64::from(hops > 0) {
-            writeln!(output, "{head}{}}}}}", hops - 1).expect("written");
+            writeln!(output, "{head}{}}}}}", hops - 1).expect("write to stdout");
         }
         if input.buffer().is_empty() {
-            output.flush().expect("written");
+            output.flush().expect("flush stdout");
         }
         line.clear();
     }
 }
 
-/// A thousand reference nodes in one process; each workload in another, for its peak of memory.
-pub(super) fn nodes() {
+/// Benchmarks 1,000 in-process reference nodes. Each workload runs in its own process, so that peak
+/// memory is measured separately.
+pub(super) fn bench_many_nodes() {
     for workload in ["unique-ids", "broadcast", "g-set"] {
         let status = Command::new(std::env::current_exe().expect("this program"))
             .args(["thousand", workload])
@@ -92,7 +97,9 @@ pub(super) fn nodes() {
     }
 }
 
-pub(super) fn thousand(workload: &str) {
+/// Simulates `workload` with 1,000 nodes, and prints the verdict, message count, time and peak
+/// memory.
+pub(super) fn run_thousand_nodes(workload: &str) {
     let options = RunOptions {
         workload: workload.to_owned(),
         node_count: 1_000,
@@ -101,13 +108,13 @@ pub(super) fn thousand(workload: &str) {
         nemesis: vec![Fault::Partition],
         ..RunOptions::default()
     };
-    let begun = Instant::now();
-    let judgement = simulate(workload, None, Seed(1), options, &mut |_| {}).expect("a run");
-    let verdict = checker::Verdict::merge(judgement.checks.iter().map(|check| check.verdict));
+    let start = Instant::now();
+    let report = simulate(workload, None, Seed(1), options, &mut |_| {}).expect("a run");
+    let verdict = checker::Verdict::merge(report.checks.iter().map(|check| check.verdict));
     println!(
         "1,000 nodes of {workload}: {verdict}, {} messages, {:.1} s, {} MB at most",
-        judgement.stats.messages.all,
-        begun.elapsed().as_secs_f64(),
-        peak_kb(std::process::id()).unwrap_or(0) / 1024
+        report.stats.messages.all,
+        start.elapsed().as_secs_f64(),
+        peak_rss_kb(std::process::id()).unwrap_or(0) / 1024
     );
 }

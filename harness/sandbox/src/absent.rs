@@ -1,4 +1,4 @@
-//! Stub for unsupported platforms. Programs run unconfined, which the verdict records.
+//! Stub for unsupported platforms. Programs run unconfined, and the verdict records that.
 
 use std::io;
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::{Layers, Policy};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
-pub const EXISTS: bool = false;
+pub const IS_SUPPORTED: bool = false;
 
 /// A no-op sandbox.
 #[derive(Debug)]
@@ -22,7 +22,7 @@ impl Sandbox {
     }
 
     /// Leaves the command unchanged.
-    pub fn wrap(self, _command: &mut Command) {}
+    pub fn wrap_command(self, _command: &mut Command) {}
 }
 
 impl Layers {

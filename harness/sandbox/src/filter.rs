@@ -12,10 +12,10 @@ use seccompiler::{
 use crate::{Layers, Policy};
 
 /// A system call number and conditions on its arguments. The call is denied if all of them hold.
-type Refusal = (i64, Vec<(u8, SeccompCmpOp, i32)>);
+type DenyRule = (i64, Vec<(u8, SeccompCmpOp, i32)>);
 
 /// System calls that fail with `ENOSYS`, as if the kernel did not implement them.
-const ABSENT: [i64; 14] = [
+const DENIED_SYSCALLS: [i64; 14] = [
     // Keyrings are shared by all processes of a user.
     libc::SYS_add_key,
     libc::SYS_keyctl,
@@ -37,7 +37,7 @@ const ABSENT: [i64; 14] = [
 ];
 
 /// System calls that are denied when there is no IPC namespace to isolate them.
-const IPC: [i64; 13] = [
+const IPC_SYSCALLS: [i64; 13] = [
     libc::SYS_mq_open,
     libc::SYS_mq_unlink,
     libc::SYS_msgctl,
@@ -54,25 +54,29 @@ const IPC: [i64; 13] = [
 ];
 
 /// Builds the filters, one for each errno that denied system calls return.
-pub(crate) fn filters(policy: &Policy, layers: Layers) -> Result<Vec<BpfProgram>, BackendError> {
+pub(crate) fn build_filters(
+    policy: &Policy,
+    layers: Layers,
+) -> Result<Vec<BpfProgram>, BackendError> {
     if !layers.seccomp {
         return Ok(Vec::new());
     }
-    let absent = compile(absent(policy, layers), libc::ENOSYS)?;
-    let mut all = vec![[&without_x32(), &absent[..]].concat()];
-    let sockets = sockets(policy, layers);
+    let enosys_filter = compile(enosys_rules(policy, layers), libc::ENOSYS)?;
+    let mut programs = vec![[&deny_x32_prefix(), &enosys_filter[..]].concat()];
+    let sockets = socket_rules(policy, layers);
     if !sockets.is_empty() {
-        all.push(compile(sockets, libc::EAFNOSUPPORT)?);
+        programs.push(compile(sockets, libc::EAFNOSUPPORT)?);
     }
-    Ok(all)
+    Ok(programs)
 }
 
-fn absent(policy: &Policy, layers: Layers) -> Vec<Refusal> {
-    let with_flag = |call, index, flag: i32| (call, vec![(index, MaskedEq(flag as u64), flag)]);
+fn enosys_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
+    let with_flag =
+        |syscall, index, flag: i32| (syscall, vec![(index, MaskedEq(flag as u64), flag)]);
     let other_requests = policy
         .is_traced
         .then_some((0, Ne, libc::PTRACE_TRACEME as i32));
-    let mut all = vec![
+    let mut rules = vec![
         (libc::SYS_ptrace, other_requests.into_iter().collect()),
         with_flag(libc::SYS_clone, 0, libc::CLONE_NEWUSER),
         // These would let a process evade the tracer.
@@ -84,45 +88,45 @@ fn absent(policy: &Policy, layers: Layers) -> Vec<Refusal> {
             libc::SECCOMP_FILTER_FLAG_NEW_LISTENER as i32,
         ),
     ];
-    all.extend(ABSENT.map(|call| (call, Vec::new())));
+    rules.extend(DENIED_SYSCALLS.map(|call| (call, Vec::new())));
     if !layers.namespaces {
-        all.extend(IPC.map(|call| (call, Vec::new())));
-        all.push((libc::SYS_prlimit64, vec![(0, Ne, 0)]));
+        rules.extend(IPC_SYSCALLS.map(|call| (call, Vec::new())));
+        rules.push((libc::SYS_prlimit64, vec![(0, Ne, 0)]));
     }
-    all
+    rules
 }
 
-fn sockets(policy: &Policy, layers: Layers) -> Vec<Refusal> {
-    let mut all = Vec::new();
+fn socket_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
+    let mut rules = Vec::new();
     if !policy.is_traced {
         let network = [libc::AF_INET, libc::AF_INET6, libc::AF_NETLINK];
         let families = network
             .into_iter()
             .filter(|_| policy.has_network)
             .chain([libc::AF_UNIX]);
-        all.push((
+        rules.push((
             libc::SYS_socket,
             families.map(|family| (0, Ne, family)).collect(),
         ));
     }
-    if !layers.separates_named_sockets(policy.has_network) {
-        all.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
+    if !layers.isolates_named_sockets(policy.has_network) {
+        rules.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
         // A datagram socket from `socketpair` can still send to any address.
         let kinds = [libc::SOCK_DGRAM, libc::SOCK_RAW];
-        all.extend(kinds.map(|kind| (libc::SYS_socketpair, vec![(1, MaskedEq(0xf), kind)])));
+        rules.extend(kinds.map(|kind| (libc::SYS_socketpair, vec![(1, MaskedEq(0xf), kind)])));
     }
-    all
+    rules
 }
 
-fn compile(refusals: Vec<Refusal>, errno: i32) -> Result<BpfProgram, BackendError> {
+fn compile(deny_rules: Vec<DenyRule>, errno: i32) -> Result<BpfProgram, BackendError> {
     let mut rules = BTreeMap::<i64, Vec<SeccompRule>>::new();
-    for (call, conditions) in refusals {
-        let of_call = rules.entry(call).or_default();
+    for (syscall, conditions) in deny_rules {
+        let syscall_rules = rules.entry(syscall).or_default();
         if !conditions.is_empty() {
             let condition = |(index, op, value)| {
                 SeccompCondition::new(index, SeccompCmpArgLen::Dword, op, value as u64)
             };
-            of_call.push(SeccompRule::new(
+            syscall_rules.push(SeccompRule::new(
                 conditions
                     .into_iter()
                     .map(condition)
@@ -130,11 +134,11 @@ fn compile(refusals: Vec<Refusal>, errno: i32) -> Result<BpfProgram, BackendErro
             )?);
         }
     }
-    let refused = SeccompAction::Errno(errno.cast_unsigned());
+    let deny_action = SeccompAction::Errno(errno.cast_unsigned());
     SeccompFilter::new(
         rules,
         SeccompAction::Allow,
-        refused,
+        deny_action,
         std::env::consts::ARCH.try_into()?,
     )?
     .try_into()
@@ -142,8 +146,8 @@ fn compile(refusals: Vec<Refusal>, errno: i32) -> Result<BpfProgram, BackendErro
 
 /// Returns a filter prefix that rejects x32 system calls, which seccompiler does not handle. The
 /// prefix is harmless on other architectures, which have no system call numbers this high.
-fn without_x32() -> [sock_filter; 3] {
-    let steps = [
+fn deny_x32_prefix() -> [sock_filter; 3] {
+    let instructions = [
         (libc::BPF_LD | libc::BPF_ABS, 0, 0),
         (libc::BPF_JMP | libc::BPF_JSET, 1, 0x4000_0000),
         (
@@ -152,7 +156,7 @@ fn without_x32() -> [sock_filter; 3] {
             libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
         ),
     ];
-    steps.map(|(code, jf, k)| sock_filter {
+    instructions.map(|(code, jf, k)| sock_filter {
         code: code as u16,
         jt: 0,
         jf,
@@ -160,6 +164,7 @@ fn without_x32() -> [sock_filter; 3] {
     })
 }
 
+/// Installs a seccomp filter on the calling thread.
 pub(crate) fn apply(filter: &[sock_filter]) -> io::Result<()> {
     seccompiler::apply_filter(filter).map_err(|_| io::Error::last_os_error())
 }

@@ -8,16 +8,16 @@
 //! - `mounts`, `ruleset`: the view as a mount namespace and as a Landlock ruleset.
 //! - `namespaces`: namespace creation, and the helper processes for a PID namespace.
 //! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
-//! - `linux`: combines the layers. `absent`: a stub for other platforms.
+//! - `linux`: combines the layers. `unsupported`: a stub for other platforms.
 #![expect(
     unsafe_code,
-    reason = "between fork and exec only raw calls are allowed"
+    reason = "only raw system calls are safe between fork and exec"
 )]
 #![cfg_attr(
     target_os = "linux",
     expect(
         clippy::cast_lossless,
-        reason = "`call!` casts numbers and pointers alike"
+        reason = "`call!` casts both integers and pointers to `c_long`"
     )
 )]
 
@@ -39,9 +39,9 @@ cfg_if::cfg_if! {
         mod ruleset;
         mod view;
 
-        pub use linux::{EXISTS, Sandbox};
-        use linux::{c_path, write};
-        pub use namespaces::{Forked, Init};
+        pub use linux::{IS_SUPPORTED, Sandbox};
+        use linux::{path_to_cstring, write_kernel_file};
+        pub use namespaces::{ForkResult, InitProcess};
     } else {
         mod absent;
         #[expect(dead_code, reason = "nothing is enforced")]
@@ -64,13 +64,13 @@ pub struct Policy {
     /// The program's view of the file system.
     pub view: View,
     /// The working directory.
-    pub directory: PathBuf,
+    pub working_dir: PathBuf,
     /// Whether the program shares the host's network.
     pub has_network: bool,
     /// Whether the parent traces the program and handles its `socket` calls.
     pub is_traced: bool,
     /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).
-    pub memory_bytes: u64,
+    pub max_memory_bytes: u64,
 }
 
 fn is_root() -> bool {

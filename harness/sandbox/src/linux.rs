@@ -8,12 +8,12 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::OnceLock;
 
-use crate::layers::MOVES;
+use crate::layers::LANDLOCK_ABI_REFER;
 use crate::namespaces::{exit, wait};
-use crate::{Forked, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset};
+use crate::{ForkResult, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
-pub const EXISTS: bool = true;
+pub const IS_SUPPORTED: bool = true;
 
 /// Makes a raw system call and returns an `io::Result`. Does not allocate or take locks.
 macro_rules! call {
@@ -29,9 +29,9 @@ macro_rules! call {
 /// The precomputed state that a process needs to confine itself.
 #[derive(Debug)]
 pub struct Sandbox {
-    namespaces: Option<(namespaces::Namespaces, mounts::Mounts)>,
-    directory: CString,
-    limits: limits::Limits,
+    namespaces: Option<(namespaces::Namespaces, mounts::MountPlan)>,
+    working_dir: CString,
+    limits: limits::ResourceLimits,
     ruleset: Option<ruleset::Ruleset>,
     filters: Vec<seccompiler::BpfProgram>,
 }
@@ -45,15 +45,15 @@ impl Sandbox {
         let namespaces = || {
             (
                 namespaces::Namespaces::new(policy),
-                mounts::Mounts::new(&policy.view, layers),
+                mounts::MountPlan::new(&policy.view, layers),
             )
         };
         Ok(Self {
             namespaces: layers.namespaces.then(namespaces),
-            directory: c_path(&policy.directory),
-            limits: limits::Limits::new(policy, layers),
+            working_dir: path_to_cstring(&policy.working_dir),
+            limits: limits::ResourceLimits::new(policy, layers),
             ruleset: ruleset::Ruleset::new(policy, layers).map_err(io::Error::other)?,
-            filters: filter::filters(policy, layers).map_err(io::Error::other)?,
+            filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
         })
     }
 
@@ -66,21 +66,21 @@ impl Sandbox {
     /// Returns the path of the working directory inside the sandbox, if it has its own mounts.
     #[must_use]
     pub fn mount_point(&self) -> Option<&Path> {
-        let directory = Path::new(OsStr::from_bytes(self.directory.as_bytes()));
+        let directory = Path::new(OsStr::from_bytes(self.working_dir.as_bytes()));
         self.namespaces.as_ref().map(|_| directory)
     }
 
     /// Configures `command` to run in the sandbox. With namespaces, the spawned process stays
     /// outside the PID namespace as the program's parent. It shares the program's process group and
     /// mirrors its exit status.
-    pub fn wrap(self, command: &mut Command) {
+    pub fn wrap_command(self, command: &mut Command) {
         let enter = move || {
             if let Some((namespaces, _)) = &self.namespaces {
                 namespaces.enter_as_child()?;
             }
             self.confine()
         };
-        // SAFETY: both functions make system calls only.
+        // SAFETY: the closure only makes raw system calls, which are async-signal-safe.
         unsafe { command.pre_exec(enter) };
     }
 
@@ -92,12 +92,12 @@ impl Sandbox {
     ///
     /// # Safety
     /// The child may only make raw system calls until it execs or exits.
-    pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<Forked> {
+    pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<ForkResult> {
         match sandbox.and_then(|sandbox| sandbox.namespaces.as_ref()) {
             Some((namespaces, _)) => namespaces.fork(),
             None => Ok(match namespaces::fork(0)? {
-                0 => Forked::Child,
-                child => Forked::Parent { child, init: None },
+                0 => ForkResult::Child,
+                child => ForkResult::Parent { child, init: None },
             }),
         }
     }
@@ -111,51 +111,56 @@ impl Sandbox {
         if let Some((_, mounts)) = &self.namespaces {
             mounts.apply()?;
         }
-        call!(SYS_chdir, self.directory.as_ptr())?;
+        call!(SYS_chdir, self.working_dir.as_ptr())?;
         limits::drop_privileges()?;
         if let Some(ruleset) = &self.ruleset {
             ruleset.apply()?;
         }
-        self.filters.iter().try_for_each(|one| filter::apply(one))
+        self.filters
+            .iter()
+            .try_for_each(|program| filter::apply(program))
     }
 }
 
 impl Layers {
     /// Detects the available layers by testing them in a child process. The result is cached.
     pub fn probe() -> Self {
-        static FOUND: OnceLock<Layers> = OnceLock::new();
-        *FOUND.get_or_init(|| {
+        static DETECTED: OnceLock<Layers> = OnceLock::new();
+        *DETECTED.get_or_init(|| {
             let version = call!(SYS_landlock_create_ruleset, 0, 0, 1).ok();
             // ABI version 1 forbids moving files between directories, which breaks correct
             // programs.
-            let landlock = version.filter(|version| *version >= MOVES).unwrap_or(0);
+            let landlock = version
+                .filter(|version| *version >= LANDLOCK_ABI_REFER)
+                .unwrap_or(0);
             let candidates =
                 [(true, true), (false, true), (false, false)].map(|(namespaces, seccomp)| Self {
                     namespaces,
-                    landlock,
+                    landlock_abi: landlock,
                     seccomp,
-                    pid_max: namespaces && kernel_version() >= vec![6, 14],
+                    has_namespaced_pid_max: namespaces && kernel_version() >= vec![6, 14],
                 });
             candidates
                 .into_iter()
-                .find(|layers| layers.work())
+                .find(|layers| layers.is_usable())
                 .unwrap_or_default()
         })
     }
 
-    fn work(self) -> bool {
+    /// Returns whether a child process can confine itself with these layers.
+    fn is_usable(self) -> bool {
         let policy = Policy {
             view: View::default(),
-            directory: "/".into(),
+            working_dir: "/".into(),
             has_network: false,
             is_traced: false,
-            memory_bytes: u64::MAX,
+            max_memory_bytes: u64::MAX,
         };
-        // SAFETY: the child confines itself and exits.
+        // SAFETY: the child only makes raw system calls to confine itself, then exits.
         Sandbox::new(&policy, self).is_ok_and(|sandbox| {
             match unsafe { Sandbox::fork(Some(&sandbox)) } {
-                Ok(Forked::Child) => exit(sandbox.confine().is_err().into()),
-                Ok(Forked::Parent { child, init: _kept }) => wait(child) == 0,
+                Ok(ForkResult::Child) => exit(sandbox.confine().is_err().into()),
+                Ok(ForkResult::Parent { child, init: _kept }) => wait(child) == 0,
                 Err(_) => false,
             }
         })
@@ -171,13 +176,13 @@ fn kernel_version() -> Vec<u32> {
 }
 
 /// Converts a path to a C string. A path with a NUL byte becomes the equally invalid empty path.
-pub(crate) fn c_path(path: &Path) -> CString {
+pub(crate) fn path_to_cstring(path: &Path) -> CString {
     CString::new(path.as_os_str().as_bytes()).unwrap_or_default()
 }
 
 /// Writes to an existing kernel file, such as one in `/proc`, without allocating.
-pub(crate) fn write(path: &CStr, text: &[u8]) -> io::Result<()> {
+pub(crate) fn write_kernel_file(path: &CStr, contents: &[u8]) -> io::Result<()> {
     let file = call!(SYS_openat, libc::AT_FDCWD, path.as_ptr(), libc::O_WRONLY)?;
-    let written = call!(SYS_write, file, text.as_ptr(), text.len());
+    let written = call!(SYS_write, file, contents.as_ptr(), contents.len());
     call!(SYS_close, file).and(written).map(drop)
 }

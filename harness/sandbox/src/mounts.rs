@@ -7,58 +7,62 @@ use std::path::Path;
 
 use libc::{AT_FDCWD, MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
 
-use crate::limits::PROCESSES;
-use crate::{Access, Layers, View, c_path};
+use crate::limits::MAX_PROCESSES;
+use crate::{Access, Layers, View, path_to_cstring};
 
 /// Staging directory for the new root. It is safe to cover because no bind mount uses it as source.
-const STAGE: &str = "/proc";
-const EMPTY: &CStr = c"mode=755";
-const PRIVATE: &CStr = c"mode=1777,size=256m,nr_inodes=65536";
+const STAGING_DIR: &str = "/proc";
+const EMPTY_TMPFS_OPTIONS: &CStr = c"mode=755";
+const PRIVATE_TMPFS_OPTIONS: &CStr = c"mode=1777,size=256m,nr_inodes=65536";
 
 /// A setup operation on a path.
 #[derive(Debug)]
-enum Step {
-    Directory,
-    File,
-    Link(CString),
+enum MountStep {
+    CreateDir,
+    CreateFile,
+    Symlink(CString),
     Bind(CString),
     /// Mounts a file system with the given type and options.
     Mount(&'static CStr, &'static CStr),
-    ReadOnly {
-        recursively: bool,
+    SetReadOnly {
+        recursive: bool,
     },
     Write(String),
     PivotRoot,
 }
 
-/// The setup steps, in execution order.
+/// The steps that build the sandbox's root file system, in execution order.
 #[derive(Debug)]
-pub(crate) struct Mounts(Vec<(CString, Step)>);
+pub(crate) struct MountPlan(Vec<(CString, MountStep)>);
 
-impl Mounts {
+impl MountPlan {
     pub(crate) fn new(view: &View, layers: Layers) -> Self {
         let (root, proc) = (Path::new("/"), Path::new("/proc"));
         // Ordered by path, so that a directory precedes its contents.
-        let mut steps = BTreeMap::<&Path, Vec<Step>>::new();
-        let directories = view.passages.iter().map(|dir| dir.as_path()).chain([proc]);
-        let links = view
-            .links
+        let mut steps = BTreeMap::<&Path, Vec<MountStep>>::new();
+        let directories = view
+            .traversed_dirs
             .iter()
-            .map(|(at, to)| (at.as_path(), Step::Link(c_path(to))));
-        let points = view.places().map(|(at, _)| {
+            .map(|dir| dir.as_path())
+            .chain([proc]);
+        let links = view
+            .symlinks
+            .iter()
+            .map(|(at, to)| (at.as_path(), MountStep::Symlink(path_to_cstring(to))));
+        let mount_points = view.mount_points().map(|(at, _)| {
             (
                 at,
-                if view.source(at).is_dir() {
-                    Step::Directory
+                if view.host_path(at).is_dir() {
+                    MountStep::CreateDir
                 } else {
-                    Step::File
+                    MountStep::CreateFile
                 },
             )
         });
         for (path, step) in directories
-            .map(|dir| (dir, Step::Directory))
+            .map(|dir| (dir, MountStep::CreateDir))
             .chain(links)
-            .chain(points)
+            .chain(mount_points)
         {
             if path
                 .parent()
@@ -67,17 +71,22 @@ impl Mounts {
                 steps.insert(path, vec![step]);
             }
         }
-        steps.insert(root, vec![Step::Mount(c"tmpfs", EMPTY)]);
-        let mut made = vec![root, proc];
-        for (path, access) in view.places() {
-            let read_only = |from| vec![Step::Bind(from), Step::ReadOnly { recursively: true }];
+        steps.insert(root, vec![MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS)]);
+        let mut read_only_mounts = vec![root, proc];
+        for (path, access) in view.mount_points() {
+            let read_only = |from| {
+                vec![
+                    MountStep::Bind(from),
+                    MountStep::SetReadOnly { recursive: true },
+                ]
+            };
             steps.entry(path).or_default().extend(match access {
-                Access::Read | Access::Device => read_only(c_path(path)),
-                Access::Write => vec![Step::Bind(c_path(view.source(path)))],
-                Access::Private => vec![Step::Mount(c"tmpfs", PRIVATE)],
+                Access::Read | Access::Device => read_only(path_to_cstring(path)),
+                Access::Write => vec![MountStep::Bind(path_to_cstring(view.host_path(path)))],
+                Access::Private => vec![MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)],
                 Access::Hidden if path.is_dir() => {
-                    made.push(path);
-                    vec![Step::Mount(c"tmpfs", EMPTY)]
+                    read_only_mounts.push(path);
+                    vec![MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS)]
                 }
                 Access::Hidden => read_only(c"/dev/null".into()),
             });
@@ -86,22 +95,23 @@ impl Mounts {
         steps
             .entry(proc)
             .or_default()
-            .push(Step::Mount(c"proc", c"hidepid=ptraceable"));
-        if layers.pid_max && crate::is_root() {
+            .push(MountStep::Mount(c"proc", c"hidepid=ptraceable"));
+        if layers.has_namespaced_pid_max && crate::is_root() {
             steps.insert(
                 Path::new("/proc/sys/kernel/pid_max"),
-                vec![Step::Write(PROCESSES.to_string())],
+                vec![MountStep::Write(MAX_PROCESSES.to_string())],
             );
         }
         let all = steps
             .into_iter()
             .flat_map(|(path, steps)| steps.into_iter().map(move |step| (path, step)));
-        let last = made
+        let last = read_only_mounts
             .into_iter()
-            .map(|path| (path, Step::ReadOnly { recursively: false }));
-        let all = all.chain(last).chain([(root, Step::PivotRoot)]);
-        let staged =
-            |path: &Path| c_path(&Path::new(STAGE).join(path.strip_prefix(root).unwrap_or(path)));
+            .map(|path| (path, MountStep::SetReadOnly { recursive: false }));
+        let all = all.chain(last).chain([(root, MountStep::PivotRoot)]);
+        let staged = |path: &Path| {
+            path_to_cstring(&Path::new(STAGING_DIR).join(path.strip_prefix(root).unwrap_or(path)))
+        };
         Self(all.map(|(path, step)| (staged(path), step)).collect())
     }
 
@@ -112,19 +122,21 @@ impl Mounts {
     }
 }
 
-impl Step {
+impl MountStep {
     fn apply(&self, path: &CStr) -> io::Result<()> {
         let at = path.as_ptr();
         let result = match self {
-            Self::Directory => call!(SYS_mkdirat, AT_FDCWD, at, 0o755),
-            Self::File => call!(SYS_mknodat, AT_FDCWD, at, libc::S_IFREG, 0),
-            Self::Link(to) => call!(SYS_symlinkat, to.as_ptr(), AT_FDCWD, at),
+            Self::CreateDir => call!(SYS_mkdirat, AT_FDCWD, at, 0o755),
+            Self::CreateFile => call!(SYS_mknodat, AT_FDCWD, at, libc::S_IFREG, 0),
+            Self::Symlink(to) => call!(SYS_symlinkat, to.as_ptr(), AT_FDCWD, at),
             Self::Bind(from) => call!(SYS_mount, from.as_ptr(), at, 0, MS_BIND | MS_REC, 0),
             Self::Mount(kind, options) => {
                 let (kind, flags) = (kind.as_ptr(), MS_NOSUID | MS_NODEV);
                 call!(SYS_mount, kind, at, kind, flags, options.as_ptr())
             }
-            Self::ReadOnly { recursively } => {
+            Self::SetReadOnly {
+                recursive: recursively,
+            } => {
                 let set = [libc::MOUNT_ATTR_RDONLY, 0, 0, 0];
                 let flags = if *recursively { libc::AT_RECURSIVE } else { 0 };
                 call!(
@@ -136,7 +148,7 @@ impl Step {
                     size_of_val(&set)
                 )
             }
-            Self::Write(text) => return crate::write(path, text.as_bytes()),
+            Self::Write(text) => return crate::write_kernel_file(path, text.as_bytes()),
             Self::PivotRoot => {
                 let here = c".".as_ptr();
                 call!(SYS_chdir, at)?;

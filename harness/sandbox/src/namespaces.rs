@@ -12,14 +12,14 @@ use libc::{
     SIGKILL, c_int, pid_t,
 };
 
-use crate::{Policy, write};
+use crate::{Policy, write_kernel_file};
 
 /// Maximum time to wait for a killed init process to exit, in seconds.
-const END_TIMEOUT_S: i64 = 2;
+const INIT_EXIT_TIMEOUT_S: i64 = 2;
 
 /// The result of a fork.
 #[derive(Debug)]
-pub enum Forked {
+pub enum ForkResult {
     /// Returned in the child.
     Child,
     /// Returned in the parent.
@@ -27,23 +27,24 @@ pub enum Forked {
         /// The child's process ID.
         child: pid_t,
         /// Keeps the child's PID namespace alive, if it has one.
-        init: Option<Init>,
+        init: Option<InitProcess>,
     },
 }
 
 /// The init process of a PID namespace, killed on drop. Reap the other processes first.
 #[derive(Debug)]
-pub struct Init(pid_t);
+pub struct InitProcess(pid_t);
 
-impl Drop for Init {
+impl Drop for InitProcess {
     fn drop(&mut self) {
-        if let Ok(process) = call!(SYS_kill, self.0, SIGKILL).and_then(|_| descriptor_of(self.0)) {
-            await_end(process.as_raw_fd(), END_TIMEOUT_S);
+        if let Ok(process) = call!(SYS_kill, self.0, SIGKILL).and_then(|_| pidfd_open(self.0)) {
+            wait_for_exit(process.as_raw_fd(), INIT_EXIT_TIMEOUT_S);
         }
         let _ = call!(SYS_wait4, self.0, 0, libc::WNOHANG, 0);
     }
 }
 
+/// The precomputed `unshare` flags and ID mappings for a sandbox's namespaces.
 #[derive(Debug)]
 pub(crate) struct Namespaces {
     flags: c_int,
@@ -54,12 +55,13 @@ pub(crate) struct Namespaces {
 
 impl Namespaces {
     pub(crate) fn new(policy: &Policy) -> Self {
-        let same = |id: io::Result<c_int>| format!("{0} {0} 1", id.unwrap_or(0).cast_unsigned());
+        let identity_map =
+            |id: io::Result<c_int>| format!("{0} {0} 1", id.unwrap_or(0).cast_unsigned());
         let network = if policy.has_network { 0 } else { CLONE_NEWNET };
         Self {
             flags: CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC | network,
-            uid_map: same(call!(SYS_geteuid)),
-            gid_map: same(call!(SYS_getegid)),
+            uid_map: identity_map(call!(SYS_geteuid)),
+            gid_map: identity_map(call!(SYS_getegid)),
         }
     }
 
@@ -69,48 +71,49 @@ impl Namespaces {
             return Ok(());
         }
         call!(SYS_unshare, self.flags | CLONE_NEWUSER)?;
-        while_dumpable(|| {
-            write(c"/proc/self/setgroups", b"deny")?;
-            write(c"/proc/self/uid_map", self.uid_map.as_bytes())?;
-            write(c"/proc/self/gid_map", self.gid_map.as_bytes())
+        with_dumpable(|| {
+            write_kernel_file(c"/proc/self/setgroups", b"deny")?;
+            write_kernel_file(c"/proc/self/uid_map", self.uid_map.as_bytes())?;
+            write_kernel_file(c"/proc/self/gid_map", self.gid_map.as_bytes())
         })
     }
 
     /// Forks into the namespaces and returns in the child. The parent waits for the child and
     /// mirrors its exit status.
     pub(crate) fn enter_as_child(&self) -> io::Result<()> {
-        let own = call!(SYS_getpid)?;
+        let own_pid = call!(SYS_getpid)?;
         self.unshare()?;
-        let init = fork_init(0, &descriptor_of(own)?)?;
+        let init = fork_init(0, &pidfd_open(own_pid)?)?;
         // Reuse the outer PID, because programs use PIDs to distinguish themselves from other
         // nodes.
-        let child = fork_as(own).or_else(|_| fork(0))?;
+        let child = fork_with_pid(own_pid).or_else(|_| fork(0))?;
         if child == 0 {
             return Ok(());
         }
-        let init = Init(init);
-        withdraw(0);
+        let init = InitProcess(init);
+        block_signals_and_close_fds(0);
         let status = wait(child);
         drop(init);
         if libc::WIFSIGNALED(status) {
             let signal = libc::WTERMSIG(status);
-            // SAFETY: no handler is installed.
+            // SAFETY: `SIG_DFL` restores the default action and installs no handler.
             unsafe { libc::signal(signal, libc::SIG_DFL) };
             block_signals(!(1 << (signal - 1)));
             // Suppress the core dump, which would contain the harness's memory.
             let _ = call!(SYS_prctl, libc::PR_SET_DUMPABLE, 0);
-            let _ = call!(SYS_kill, own, signal);
+            let _ = call!(SYS_kill, own_pid, signal);
         }
         exit(libc::WEXITSTATUS(status))
     }
 
-    /// Forks through a helper, using `CLONE_PARENT` to make the program and init our children.
-    pub(crate) fn fork(&self) -> io::Result<Forked> {
+    /// Forks through a helper process. `CLONE_PARENT` makes the program and init children of the
+    /// caller.
+    pub(crate) fn fork(&self) -> io::Result<ForkResult> {
         let (mut reader, writer) = io::pipe()?;
-        let owner = descriptor_of(call!(SYS_getpid)?)?;
+        let owner = pidfd_open(call!(SYS_getpid)?)?;
         let helper = fork(0)?;
         if helper == 0 {
-            let tell = |id: pid_t| {
+            let send_pid = |id: pid_t| {
                 call!(
                     SYS_write,
                     writer.as_raw_fd(),
@@ -121,11 +124,11 @@ impl Namespaces {
             let init = self
                 .unshare()
                 .and_then(|()| fork_init(CLONE_PARENT, &owner));
-            match init.and_then(tell).and_then(|_| fork(CLONE_PARENT)) {
-                Ok(0) => return Ok(Forked::Child),
+            match init.and_then(send_pid).and_then(|_| fork(CLONE_PARENT)) {
+                Ok(0) => return Ok(ForkResult::Child),
                 child => exit(
                     child
-                        .and_then(tell)
+                        .and_then(send_pid)
                         .err()
                         .and_then(|error| error.raw_os_error())
                         .unwrap_or(0),
@@ -135,22 +138,27 @@ impl Namespaces {
         drop(writer);
         let status = wait(helper);
         // EOF also guarantees that init has closed its copies of our descriptors.
-        let mut told = Vec::new();
-        reader.read_to_end(&mut told)?;
-        let mut ids = told.as_chunks().0.iter().copied().map(pid_t::from_ne_bytes);
-        let init = ids.next().map(Init);
+        let mut pid_bytes = Vec::new();
+        reader.read_to_end(&mut pid_bytes)?;
+        let mut ids = pid_bytes
+            .as_chunks()
+            .0
+            .iter()
+            .copied()
+            .map(pid_t::from_ne_bytes);
+        let init = ids.next().map(InitProcess);
         let child = ids
             .next()
             .ok_or(io::Error::from_raw_os_error(libc::WEXITSTATUS(status)))?;
-        Ok(Forked::Parent { child, init })
+        Ok(ForkResult::Parent { child, init })
     }
 }
 
-/// Runs `act` with the dumpable flag set, then clears the flag. A non-dumpable process does not own
+/// Runs `f` with the dumpable flag set, then clears the flag. A non-dumpable process does not own
 /// its files in `/proc`.
-pub(crate) fn while_dumpable(act: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+pub(crate) fn with_dumpable(f: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     call!(SYS_prctl, libc::PR_SET_DUMPABLE, 1)?;
-    let result = act();
+    let result = f();
     call!(SYS_prctl, libc::PR_SET_DUMPABLE, 0).and(result)
 }
 
@@ -158,18 +166,18 @@ pub(crate) fn while_dumpable(act: impl FnOnce() -> io::Result<()>) -> io::Result
 fn fork_init(flags: c_int, owner: &OwnedFd) -> io::Result<pid_t> {
     let init = fork(flags)?;
     if init == 0 {
-        // SAFETY: no handler is installed.
+        // SAFETY: `SIG_IGN` ignores the signal and installs no handler.
         unsafe { libc::signal(SIGCHLD, libc::SIG_IGN) };
         let _ = call!(SYS_dup3, owner.as_raw_fd(), 0, 0);
-        withdraw(1);
-        await_end(0, i64::MAX);
+        block_signals_and_close_fds(1);
+        wait_for_exit(0, i64::MAX);
         exit(0);
     }
     Ok(init)
 }
 
 /// Blocks all signals and closes all descriptors from `first` upward.
-fn withdraw(first: c_int) {
+fn block_signals_and_close_fds(first: c_int) {
     block_signals(u64::MAX);
     let _ = call!(SYS_close_range, first, c_int::MAX, 0);
 }
@@ -184,45 +192,47 @@ fn block_signals(mask: u64) {
     );
 }
 
+/// Forks with a raw `clone` system call and extra `flags`. Returns 0 in the child.
 pub(crate) fn fork(flags: c_int) -> io::Result<pid_t> {
     call!(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0)
 }
 
 /// Forks a child whose PID in its namespace is `id`.
-fn fork_as(id: pid_t) -> io::Result<pid_t> {
+fn fork_with_pid(id: pid_t) -> io::Result<pid_t> {
     // SAFETY: all fields of `clone_args` are integers, so zero is valid.
     let mut args: libc::clone_args = unsafe { std::mem::zeroed() };
     (args.exit_signal, args.set_tid, args.set_tid_size) = (SIGCHLD as u64, &raw const id as u64, 1);
     call!(SYS_clone3, &raw const args, size_of_val(&args))
 }
 
-fn descriptor_of(process: pid_t) -> io::Result<OwnedFd> {
+fn pidfd_open(pid: pid_t) -> io::Result<OwnedFd> {
     // SAFETY: the descriptor was just created and has no other owner.
-    call!(SYS_pidfd_open, process, 0).map(|fd| unsafe { OwnedFd::from_raw_fd(fd) })
+    call!(SYS_pidfd_open, pid, 0).map(|fd| unsafe { OwnedFd::from_raw_fd(fd) })
 }
 
-fn await_end(process: c_int, timeout_s: i64) {
+/// Waits until the process behind `pidfd` exits or the timeout expires.
+fn wait_for_exit(pidfd: c_int, timeout_s: i64) {
     let mut entry = libc::pollfd {
-        fd: process,
+        fd: pidfd,
         events: libc::POLLIN,
         revents: 0,
     };
     // The kernel updates the remaining time, so retrying after `EINTR` does not extend the wait.
-    let mut left = libc::timespec {
+    let mut remaining = libc::timespec {
         tv_sec: timeout_s,
         tv_nsec: 0,
     };
-    uninterrupted(|| call!(SYS_ppoll, &raw mut entry, 1, &raw mut left, 0, 0));
+    retry_on_eintr(|| call!(SYS_ppoll, &raw mut entry, 1, &raw mut remaining, 0, 0));
 }
 
 /// Waits for `child` to exit and returns its wait status, or -1 on error.
 pub(crate) fn wait(child: pid_t) -> c_int {
     let mut status = -1;
-    uninterrupted(|| call!(SYS_wait4, child, &raw mut status, 0, 0));
+    retry_on_eintr(|| call!(SYS_wait4, child, &raw mut status, 0, 0));
     status
 }
 
-fn uninterrupted(mut call: impl FnMut() -> io::Result<c_int>) {
+fn retry_on_eintr(mut call: impl FnMut() -> io::Result<c_int>) {
     while call().is_err_and(|error| error.kind() == io::ErrorKind::Interrupted) {}
 }
 

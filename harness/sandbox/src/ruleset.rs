@@ -11,33 +11,34 @@ use landlock::{
     path_beneath_rules,
 };
 
-use crate::view::entries;
-use crate::{Access, Layers, Policy, c_path};
+use crate::view::dir_entries;
+use crate::{Access, Layers, Policy, path_to_cstring};
 
 /// The newest tested Landlock ABI. Older kernels enforce the subset that they support.
-const NEWEST: ABI = ABI::V9;
-const RULE_PATH_BENEATH: i32 = 1;
+const MAX_ABI: ABI = ABI::V9;
+const LANDLOCK_RULE_PATH_BENEATH: i32 = 1;
 
+/// A Landlock ruleset that is built in the parent and enforced in the child.
 #[derive(Debug)]
 pub(crate) struct Ruleset {
-    descriptor: OwnedFd,
+    fd: OwnedFd,
     /// Directories that exist only in the child. `private_access` holds their access rights.
-    private: Vec<CString>,
+    private_dirs: Vec<CString>,
     private_access: u64,
 }
 
 impl Ruleset {
     pub(crate) fn new(policy: &Policy, layers: Layers) -> Result<Option<Self>, RulesetError> {
-        if layers.landlock == 0 {
+        if layers.landlock_abi == 0 {
             return Ok(None);
         }
-        let abi = ABI::from(layers.landlock.min(NEWEST as i32));
-        let with = |wanted| {
+        let abi = ABI::from(layers.landlock_abi.min(MAX_ABI as i32));
+        let paths_with = |wanted| {
             policy
                 .view
-                .places()
+                .mount_points()
                 .filter(move |(_, access)| *access == wanted)
-                .map(|(path, _)| policy.view.source(path))
+                .map(|(path, _)| policy.view.host_path(path))
         };
         let handled = match layers.namespaces {
             true => AccessFs::from_write(abi),
@@ -45,32 +46,34 @@ impl Ruleset {
         };
         let mut rules = landlock::Ruleset::default()
             .handle_access(handled)?
-            .scope(Scope::from_all(NEWEST))?
+            .scope(Scope::from_all(MAX_ABI))?
             .create()?
             .add_rules(path_beneath_rules(
-                with(Access::Write).chain(with(Access::Device)),
+                paths_with(Access::Write).chain(paths_with(Access::Device)),
                 handled,
             ))?;
         if !layers.namespaces {
-            let hidden: Vec<&Path> = with(Access::Hidden).chain(with(Access::Private)).collect();
-            let readable = with(Access::Read)
-                .flat_map(|path| around(path, &hidden))
+            let hidden: Vec<&Path> = paths_with(Access::Hidden)
+                .chain(paths_with(Access::Private))
+                .collect();
+            let readable = paths_with(Access::Read)
+                .flat_map(|path| visible_subtrees(path, &hidden))
                 .chain(["/proc".into()]);
-            // Locks between processes need it; a tracer gives each node its own.
+            // POSIX semaphores need `/dev/shm`. A tracer gives each node a private one instead.
             let shared = (!policy.is_traced).then_some("/dev/shm");
             rules = rules
                 .add_rules(path_beneath_rules(readable, AccessFs::from_read(abi)))?
                 .add_rules(path_beneath_rules(
-                    with(Access::Read).filter(|path| path.is_dir()),
+                    paths_with(Access::Read).filter(|path| path.is_dir()),
                     AccessFs::ReadDir,
                 ))?
                 .add_rules(path_beneath_rules(shared, handled))?;
         }
         Ok(Option::from(rules).map(|descriptor| Self {
-            descriptor,
-            private: with(Access::Private)
+            fd: descriptor,
+            private_dirs: paths_with(Access::Private)
                 .filter(|_| layers.namespaces)
-                .map(c_path)
+                .map(path_to_cstring)
                 .collect(),
             private_access: handled.bits(),
         }))
@@ -79,8 +82,8 @@ impl Ruleset {
     pub(crate) fn apply(&self) -> io::Result<()> {
         #[repr(C, packed)]
         struct PathBeneath(u64, i32);
-        let ruleset = self.descriptor.as_raw_fd();
-        for path in &self.private {
+        let ruleset = self.fd.as_raw_fd();
+        for path in &self.private_dirs {
             let dir = call!(
                 SYS_openat,
                 libc::AT_FDCWD,
@@ -91,7 +94,7 @@ impl Ruleset {
             call!(
                 SYS_landlock_add_rule,
                 ruleset,
-                RULE_PATH_BENEATH,
+                LANDLOCK_RULE_PATH_BENEATH,
                 &raw const rule,
                 0
             )?;
@@ -101,12 +104,12 @@ impl Ruleset {
 }
 
 /// Returns the largest subtrees of `tree` that contain no hidden path. Landlock has no deny rules.
-fn around(tree: &Path, hidden: &[&Path]) -> Vec<PathBuf> {
+fn visible_subtrees(tree: &Path, hidden: &[&Path]) -> Vec<PathBuf> {
     if hidden.contains(&tree) {
         Vec::new()
-    } else if hidden.iter().any(|place| place.starts_with(tree)) {
-        entries(tree)
-            .flat_map(|entry| around(&entry.path(), hidden))
+    } else if hidden.iter().any(|path| path.starts_with(tree)) {
+        dir_entries(tree)
+            .flat_map(|entry| visible_subtrees(&entry.path(), hidden))
             .collect()
     } else {
         vec![tree.to_owned()]

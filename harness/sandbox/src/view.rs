@@ -7,10 +7,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
 /// System directories that programs and their runtimes need to read.
-const SYSTEM: &str = "/bin /etc /gnu/store /lib /lib32 /lib64 /nix/store /opt /sbin /snap /usr \
+const SYSTEM_DIRS: &str = "/bin /etc /gnu/store /lib /lib32 /lib64 /nix/store /opt /sbin /snap /usr \
                       /sys/devices/system /sys/fs/cgroup /sys/kernel/mm /var/lib/gems";
 const DEVICES: [&str; 5] = ["full", "null", "random", "urandom", "zero"];
-const STREAMS: [(&str, &str); 4] = [
+const FD_SYMLINKS: [(&str, &str); 4] = [
     ("fd", "fd"),
     ("stdin", "fd/0"),
     ("stdout", "fd/1"),
@@ -19,7 +19,7 @@ const STREAMS: [(&str, &str); 4] = [
 /// `S_IROTH`, whose type differs between systems.
 const OTHERS_READ: u32 = 0o004;
 /// Maximum number of symbolic links in a path, as in the kernel.
-const MAX_LINKS: u32 = 40;
+const MAX_SYMLINKS: u32 = 40;
 
 /// The access that a program has to a file or directory tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,11 +40,11 @@ pub enum Access {
 #[derive(Debug, Clone, Default)]
 pub struct View {
     /// Access levels by canonical path.
-    places: BTreeMap<PathBuf, Access>,
-    /// Symbolic links traversed to reach `places`, with their targets.
-    pub(crate) links: BTreeMap<PathBuf, PathBuf>,
-    /// Directories traversed to reach `places`.
-    pub(crate) passages: BTreeSet<PathBuf>,
+    access_by_path: BTreeMap<PathBuf, Access>,
+    /// Symbolic links traversed to reach the paths in `access_by_path`, with their targets.
+    pub(crate) symlinks: BTreeMap<PathBuf, PathBuf>,
+    /// Directories traversed to reach the paths in `access_by_path`.
+    pub(crate) traversed_dirs: BTreeSet<PathBuf>,
     /// Host paths of directories that are mounted at a different path, by mount point.
     sources: BTreeMap<PathBuf, PathBuf>,
 }
@@ -52,20 +52,20 @@ pub struct View {
 impl View {
     /// Returns a view with read-only system directories and with sensitive files hidden.
     #[must_use]
-    pub fn of_system() -> Self {
+    pub fn with_system_defaults() -> Self {
         let mut view = Self::default();
-        view.set(Access::Read, SYSTEM.split(' '));
+        view.set_access(Access::Read, SYSTEM_DIRS.split(' '));
         // Container images often keep project sources in `/usr/src`.
-        view.set(Access::Hidden, ["/dev", "/usr/src"]);
-        view.set(Access::Device, DEVICES.map(|name| format!("/dev/{name}")));
-        view.set(Access::Private, ["/tmp", "/dev/shm"]);
+        view.set_access(Access::Hidden, ["/dev", "/usr/src"]);
+        view.set_access(Access::Device, DEVICES.map(|name| format!("/dev/{name}")));
+        view.set_access(Access::Private, ["/tmp", "/dev/shm"]);
         let link = |(name, to)| {
             (
                 Path::new("/dev").join(name),
                 Path::new("/proc/self").join(to),
             )
         };
-        view.links.extend(STREAMS.map(link));
+        view.symlinks.extend(FD_SYMLINKS.map(link));
         if crate::is_root() {
             view.hide_unreadable(Path::new("/etc"));
         }
@@ -74,10 +74,10 @@ impl View {
 
     /// Recursively hides the entries of `dir` that are not world-readable.
     fn hide_unreadable(&mut self, dir: &Path) {
-        for entry in entries(dir) {
+        for entry in dir_entries(dir) {
             match entry.metadata() {
                 Ok(file) if file.mode() & OTHERS_READ == 0 => {
-                    self.set(Access::Hidden, [entry.path()]);
+                    self.set_access(Access::Hidden, [entry.path()]);
                 }
                 Ok(file) if file.is_dir() => self.hide_unreadable(&entry.path()),
                 _ => {}
@@ -86,16 +86,21 @@ impl View {
     }
 
     /// Sets the access level of `paths`, following symbolic links. Skips paths that do not exist.
-    pub fn set(&mut self, access: Access, paths: impl IntoIterator<Item = impl AsRef<Path>>) {
+    pub fn set_access(
+        &mut self,
+        access: Access,
+        paths: impl IntoIterator<Item = impl AsRef<Path>>,
+    ) {
         for path in paths {
             let path = std::path::absolute(path).ok();
             // The sandbox sets up `/proc` separately.
             let path = path.filter(|path| path.exists() && !path.starts_with("/proc"));
-            let place = path.and_then(|path| match access {
+            let resolved = path.and_then(|path| match access {
                 Access::Hidden => path.canonicalize().ok(),
-                _ => self.resolve(&path, MAX_LINKS),
+                _ => self.resolve(&path, MAX_SYMLINKS),
             });
-            self.places.extend(place.map(|place| (place, access)));
+            self.access_by_path
+                .extend(resolved.map(|resolved| (resolved, access)));
         }
     }
 
@@ -106,16 +111,16 @@ impl View {
     /// Fails if `source` does not exist or `at` contains a symbolic link loop.
     pub fn mount(&mut self, source: &Path, at: &Path) -> std::io::Result<()> {
         let at = self
-            .resolve(at, MAX_LINKS)
+            .resolve(at, MAX_SYMLINKS)
             .ok_or(std::io::ErrorKind::InvalidInput)?;
         self.sources.insert(at.clone(), source.canonicalize()?);
-        self.places.insert(at, Access::Write);
+        self.access_by_path.insert(at, Access::Write);
         Ok(())
     }
 
-    /// Returns the host path that corresponds to `place`.
-    pub(crate) fn source<'a>(&'a self, place: &'a Path) -> &'a Path {
-        self.sources.get(place).map_or(place, PathBuf::as_path)
+    /// Returns the host path that is mounted at `path`.
+    pub(crate) fn host_path<'a>(&'a self, path: &'a Path) -> &'a Path {
+        self.sources.get(path).map_or(path, PathBuf::as_path)
     }
 
     /// Canonicalizes `path`. Records the directories and symbolic links that it traverses, so that
@@ -123,13 +128,13 @@ impl View {
     fn resolve(&mut self, path: &Path, links_left: u32) -> Option<PathBuf> {
         let mut at = PathBuf::from("/");
         for part in path.components().skip(1) {
-            self.passages.insert(at.clone());
+            self.traversed_dirs.insert(at.clone());
             let next = at.join(part);
             if part == Component::ParentDir {
                 at.pop();
             } else if let Ok(target) = next.read_link() {
                 at = self.resolve(&at.join(&target), links_left.checked_sub(1)?)?;
-                self.links.insert(next, target);
+                self.symlinks.insert(next, target);
             } else {
                 at = next;
             }
@@ -140,19 +145,21 @@ impl View {
     /// Returns the access level of a canonical path.
     #[must_use]
     pub fn access(&self, path: &Path) -> Access {
-        let nearest = path.ancestors().find_map(|above| self.places.get(above));
+        let nearest = path
+            .ancestors()
+            .find_map(|ancestor| self.access_by_path.get(ancestor));
         nearest.copied().unwrap_or(Access::Hidden)
     }
 
     /// Returns the paths whose access level differs from their parent's, ancestors first.
-    pub(crate) fn places(&self) -> impl Iterator<Item = (&Path, Access)> {
+    pub(crate) fn mount_points(&self) -> impl Iterator<Item = (&Path, Access)> {
         let all = self
-            .places
+            .access_by_path
             .iter()
             .map(|(path, access)| (path.as_path(), *access));
         all.filter(|(path, access)| {
-            let around = path.parent().map_or(Access::Hidden, |dir| self.access(dir));
-            *access != around && (*access, around) != (Access::Hidden, Access::Private)
+            let inherited = path.parent().map_or(Access::Hidden, |dir| self.access(dir));
+            *access != inherited && (*access, inherited) != (Access::Hidden, Access::Private)
         })
     }
 }
@@ -165,7 +172,7 @@ impl Access {
 }
 
 /// Returns the entries of `dir`, skipping symbolic links and ignoring errors.
-pub(crate) fn entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> {
+pub(crate) fn dir_entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> {
     let all = fs::read_dir(dir).into_iter().flatten().flatten();
     all.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
 }
@@ -175,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_place_decides_and_ways_to_it_stay() {
+    fn nearest_ancestor_sets_access_and_paths_stay_reachable() {
         let dir = tempfile::tempdir().unwrap();
         let at = |path: &str| dir.path().canonicalize().unwrap().join(path);
         for path in ["here", "code/lib", "code/runs/n0"] {
@@ -183,13 +190,13 @@ mod tests {
         }
         std::os::unix::fs::symlink("code", at("link")).unwrap();
         let mut view = View::default();
-        view.set(Access::Read, ["here/../link", "code/lib", "none"].map(at));
-        view.set(Access::Hidden, ["link/runs", "here"].map(at));
-        view.set(Access::Write, [at("code/runs/n0")]);
-        let places: Vec<&Path> = view.places().map(|(path, _)| path).collect();
-        assert_eq!(places, ["code", "code/runs", "code/runs/n0"].map(at));
+        view.set_access(Access::Read, ["here/../link", "code/lib", "none"].map(at));
+        view.set_access(Access::Hidden, ["link/runs", "here"].map(at));
+        view.set_access(Access::Write, [at("code/runs/n0")]);
+        let mount_points: Vec<&Path> = view.mount_points().map(|(path, _)| path).collect();
+        assert_eq!(mount_points, ["code", "code/runs", "code/runs/n0"].map(at));
         assert_eq!(view.access(&at("code/runs/n1/x")), Access::Hidden);
-        assert_eq!(view.links[&at("link")], Path::new("code"));
-        assert!(view.passages.contains(&at("here")));
+        assert_eq!(view.symlinks[&at("link")], Path::new("code"));
+        assert!(view.traversed_dirs.contains(&at("here")));
     }
 }

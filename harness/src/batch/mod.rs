@@ -1,12 +1,13 @@
-//! Many runs at once, for campaigns and classes.
+//! Parallel execution of jobs, for campaigns and `grade --all`.
 //!
-//! Each job is a process of its own (`splitbrain worker`): a tracer has one clock for all of its
-//! children, and whatever a program does to its harness then costs one job.
+//! Each job runs in a separate `splitbrain worker` process, for two reasons. A tracer has a single
+//! virtual clock for all of its children, and a program that crashes its harness then affects only
+//! one job.
 
 mod pool;
 mod shard;
 mod submission;
 
-pub use pool::{Pool, join_pool};
-pub use shard::shard_of_environment;
-pub use submission::{Recipe, Unusable};
+pub use pool::{WorkerPool, init_worker};
+pub use shard::detect_shard;
+pub use submission::{BuildOptions, SubmissionError};

@@ -1,4 +1,5 @@
-//! Worker processes: a job in JSON on stdin, its result in JSON on stdout.
+//! A pool of worker processes. Each worker reads a JSON job from stdin and writes a JSON result to
+//! stdout.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -14,51 +15,57 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-/// The workers of a command, each with a tag `T` and a result `R`.
-pub struct Pool<T, R> {
+/// A pool that runs each job in its own worker process, with a limit on concurrency.
+///
+/// The caller identifies each job by a tag of type `T`. `R` is the type of a job's result.
+pub struct WorkerPool<T, R> {
     dir: PathBuf,
-    jobs: usize,
+    max_jobs: usize,
     workers: JoinSet<(Pid, T, Result<R, String>)>,
     running: BTreeSet<Pid>,
 }
 
-impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> Pool<T, R> {
-    /// A pool whose workers write below a directory; by default one for each processor. Waits for
-    /// those that a killed command has left there.
+impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> WorkerPool<T, R> {
+    /// Creates a pool whose workers write under `dir`. It runs at most `jobs` workers at a time, by
+    /// default one per CPU (up to 64).
+    ///
+    /// Blocks until any workers left behind by a killed command have released their lock on `dir`.
     ///
     /// # Errors
-    /// When the directory cannot be made.
+    ///
+    /// Fails if the directory cannot be created or opened.
     pub fn new(dir: &Path, jobs: Option<u16>) -> io::Result<Self> {
         fs::create_dir_all(dir)?;
-        // Some file systems have no locks.
+        // Ignore errors, because some file systems do not support locks.
         let _ = File::open(dir)?.lock();
-        let processors =
-            std::thread::available_parallelism().map_or(1, |count| count.get().min(64));
+        let cpus = std::thread::available_parallelism().map_or(1, |count| count.get().min(64));
         Ok(Self {
             dir: dir.to_owned(),
-            jobs: jobs.map_or(processors, usize::from),
+            max_jobs: jobs.map_or(cpus, usize::from),
             workers: JoinSet::new(),
             running: BTreeSet::new(),
         })
     }
 
-    /// Whether another job can begin.
+    /// Returns whether another job can be started without exceeding the concurrency limit.
     #[must_use]
-    pub fn has_room(&self) -> bool {
-        self.running.len() < self.jobs
+    pub fn has_capacity(&self) -> bool {
+        self.running.len() < self.max_jobs
     }
 
-    /// Begins a job.
+    /// Spawns a worker process and sends it `job`.
     ///
     /// # Errors
-    /// When no process can be started.
-    pub fn start(&mut self, tag: T, job: &impl Serialize) -> io::Result<()> {
+    ///
+    /// Fails if the job cannot be serialized or the process cannot be spawned.
+    pub fn spawn(&mut self, tag: T, job: &impl Serialize) -> io::Result<()> {
         let job = serde_json::to_vec(job)?;
         let mut command = Command::new(std::env::current_exe()?);
         command
             .args(["worker", &std::process::id().to_string(), "--"])
             .arg(&self.dir);
-        // Ctrl-C reaches only the command, which decides what it means.
+        // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops
+        // the workers.
         command
             .process_group(0)
             .stdin(Stdio::piped())
@@ -70,7 +77,7 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> Pool<T, R> {
         self.running.insert(pid);
         self.workers.spawn(async move {
             if let Some(mut stdin) = child.stdin.take() {
-                // A worker that does not read has ended, which its status tells.
+                // If the write fails, the worker has exited, and its exit status is reported below.
                 let _ = stdin.write_all(&job).await;
             }
             let output = child
@@ -78,46 +85,50 @@ impl<T: Send + 'static, R: DeserializeOwned + Send + 'static> Pool<T, R> {
                 .await
                 .map_err(|error| error.to_string());
             let result = output.and_then(|output| {
-                let said = String::from_utf8_lossy(&output.stderr);
-                let why = format!(
+                let stderr = String::from_utf8_lossy(&output.stderr);
+                let message = format!(
                     "the worker process failed ({}): {}",
                     output.status,
-                    said.trim()
+                    stderr.trim()
                 );
-                serde_json::from_slice(&output.stdout).map_err(|_| why)
+                serde_json::from_slice(&output.stdout).map_err(|_| message)
             });
             (pid, tag, result)
         });
         Ok(())
     }
 
-    /// The next job that ends; none if none is running.
-    pub async fn next(&mut self) -> Option<(T, Result<R, String>)> {
+    /// Waits for the next job to finish and returns its tag and result. Returns `None` if no job is
+    /// running.
+    pub async fn join_next(&mut self) -> Option<(T, Result<R, String>)> {
         let (pid, tag, result) = self.workers.join_next().await?.ok()?;
         self.running.remove(&pid);
         Some((tag, result))
     }
 
-    /// Asks all workers to clean up and end, and takes no further job.
-    pub fn stop(&mut self) {
-        self.jobs = 0;
+    /// Sends SIGTERM to all workers and sets the pool's capacity to zero.
+    pub fn shutdown(&mut self) {
+        self.max_jobs = 0;
         for pid in &self.running {
-            // It may have ended just now.
+            // Ignore errors, because the worker may have just exited.
             let _ = kill(*pid, Signal::SIGTERM);
         }
     }
 }
 
-/// Makes this process a worker: it ends with its command, and holds the directory until then.
+/// Initializes this process as a worker that receives SIGTERM when its parent exits.
+///
+/// Returns a handle that holds a shared lock on `dir` until it is dropped.
 ///
 /// # Errors
-/// When the command has ended already.
-pub fn join_pool(command: i32, dir: &Path) -> io::Result<File> {
-    let hold = File::open(dir)?;
-    let _ = hold.lock_shared();
-    crate::system::terminate_with_parent()?;
-    match getppid().as_raw() == command {
-        true => Ok(hold),
+///
+/// Fails if `dir` cannot be opened or the parent has already exited.
+pub fn init_worker(parent_pid: i32, dir: &Path) -> io::Result<File> {
+    let lock = File::open(dir)?;
+    let _ = lock.lock_shared();
+    crate::system::terminate_on_parent_death()?;
+    match getppid().as_raw() == parent_pid {
+        true => Ok(lock),
         false => Err(io::Error::other(
             "the parent process of this worker has exited",
         )),

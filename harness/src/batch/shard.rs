@@ -1,15 +1,16 @@
-//! `--shard auto`: the shard that a scheduler has put into the environment.
+//! `--shard auto`: detects the shard from the environment variables of a CI system or job
+//! scheduler.
 
 use results::campaign::Shard;
 
-/// For schedulers that tell a job its index and not the number of jobs.
-const OWN_COUNT: &str = "SPLITBRAIN_SHARDS";
+/// The variable that gives the number of shards when the scheduler provides only a job index.
+const SHARD_COUNT_VAR: &str = "SPLITBRAIN_SHARDS";
 const SLURM: &str = "Slurm";
 
-/// Each scheduler with its variables for index and count, and its first index.
+/// The supported schedulers, as (name, index variable, count variable, first index).
 const SCHEDULERS: [(&str, &str, &str, u32); 8] = [
     (SLURM, "SLURM_ARRAY_TASK_ID", "SLURM_ARRAY_TASK_COUNT", 0),
-    ("Kubernetes", "JOB_COMPLETION_INDEX", OWN_COUNT, 0),
+    ("Kubernetes", "JOB_COMPLETION_INDEX", SHARD_COUNT_VAR, 0),
     ("GitLab", "CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
     ("CircleCI", "CIRCLE_NODE_INDEX", "CIRCLE_NODE_TOTAL", 0),
     (
@@ -18,58 +19,62 @@ const SCHEDULERS: [(&str, &str, &str, u32); 8] = [
         "BUILDKITE_PARALLEL_JOB_COUNT",
         0,
     ),
-    ("AWS Batch", "AWS_BATCH_JOB_ARRAY_INDEX", OWN_COUNT, 0),
+    ("AWS Batch", "AWS_BATCH_JOB_ARRAY_INDEX", SHARD_COUNT_VAR, 0),
     (
         "Open MPI",
         "OMPI_COMM_WORLD_RANK",
         "OMPI_COMM_WORLD_SIZE",
         0,
     ),
-    ("GNU parallel", "PARALLEL_SEQ", OWN_COUNT, 1),
+    ("GNU parallel", "PARALLEL_SEQ", SHARD_COUNT_VAR, 1),
 ];
 
-/// The shard, and a sentence that says where it is from.
+/// Detects the shard from the environment. Returns it with a message that names the variables used.
 ///
 /// # Errors
-/// Unless exactly one scheduler is there. Otherwise every job might run everything, and pass.
-pub fn shard_of_environment(
-    variable: impl Fn(&str) -> Option<String>,
-) -> Result<(Shard, String), String> {
+///
+/// Fails if the variables do not describe a valid shard, or unless exactly one scheduler is
+/// detected. Falling back to a default could make every job run the whole campaign unnoticed.
+pub fn detect_shard(get_var: impl Fn(&str) -> Option<String>) -> Result<(Shard, String), String> {
     let found: Vec<_> = SCHEDULERS
         .into_iter()
-        .filter(|one| variable(one.1).is_some())
+        .filter(|scheduler| get_var(scheduler.1).is_some())
         .collect();
     let [(name, index, count, first)] = found[..] else {
-        let names =
-            |all: &[(_, &str, _, _)]| all.iter().map(|one| one.1).collect::<Vec<_>>().join(", ");
+        let names = |all: &[(_, &str, _, _)]| {
+            all.iter()
+                .map(|scheduler| scheduler.1)
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
         return Err(match found.len() {
             0 => format!("none of these variables is set: {}", names(&SCHEDULERS)),
             _ => format!("more than one of these variables is set: {}", names(&found)),
         });
     };
-    let number = |name: &str| {
-        let text = variable(name).ok_or(format!(
+    let parse_var = |name: &str| {
+        let text = get_var(name).ok_or(format!(
             "{index} is set, but {name} (the number of shards) is not"
         ))?;
         text.parse::<u32>()
             .map_err(|_| format!("{name} is `{text}`, which is not a number"))
     };
-    // An array of Slurm begins and steps as its user likes.
-    let of_slurm = |variable, usual| {
-        number(variable)
+    // A Slurm job array can have any first index and step.
+    let slurm_var_or = |variable, default| {
+        parse_var(variable)
             .ok()
             .filter(|_| name == SLURM)
-            .unwrap_or(usual)
+            .unwrap_or(default)
     };
     let (first, step) = (
-        of_slurm("SLURM_ARRAY_TASK_MIN", first),
-        of_slurm("SLURM_ARRAY_TASK_STEP", 1).max(1),
+        slurm_var_or("SLURM_ARRAY_TASK_MIN", first),
+        slurm_var_or("SLURM_ARRAY_TASK_STEP", 1).max(1),
     );
-    let (at, of) = (number(index)?, number(count)?);
-    let source = format!("{index}={at} and {count}={of} ({name})");
+    let (at, total) = (parse_var(index)?, parse_var(count)?);
+    let source = format!("{index}={at} and {count}={total} ({name})");
     let shard = at
         .checked_sub(first)
-        .and_then(|at| format!("{}/{of}", u64::from(at / step) + 1).parse().ok());
+        .and_then(|at| format!("{}/{total}", u64::from(at / step) + 1).parse().ok());
     shard
         .map(|shard| (shard, format!("shard {shard}, from {source}")))
         .ok_or(format!("{source} do not describe a valid shard"))
@@ -80,8 +85,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn exactly_one_pair_is_read() {
-        for (set, expected) in [
+    fn detects_shard_from_exactly_one_scheduler() {
+        for (vars, expected) in [
             (
                 "CI_NODE_INDEX=1 CI_NODE_TOTAL=4",
                 "shard 1/4, from CI_NODE_INDEX=1",
@@ -109,12 +114,12 @@ mod tests {
             ),
             ("CI_NODE_TOTAL=1", "none"),
         ] {
-            let variable = |name: &str| {
-                set.split(' ')
+            let get_var = |name: &str| {
+                vars.split(' ')
                     .find_map(|pair| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
             };
-            let said = shard_of_environment(variable).map_or_else(|error| error, |(_, said)| said);
-            assert!(said.contains(expected), "{set}: {said}");
+            let message = detect_shard(get_var).map_or_else(|error| error, |(_, said)| said);
+            assert!(message.contains(expected), "{vars}: {message}");
         }
     }
 }

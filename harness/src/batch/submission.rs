@@ -1,4 +1,4 @@
-//! From what a student handed in to a program: copy, find, build.
+//! Prepares a student's submission for grading: copies it, finds its program and builds it.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -12,14 +12,14 @@ use glob::Pattern;
 use serde::{Deserialize, Serialize};
 
 use crate::confine::is_within;
-use crate::stop::Cause;
+use crate::stop::StopReason;
 use crate::supervisor::{
-    GoCache, MAX_COPY_BYTES, Program, Unfinished, copy_file, copy_tree, run_to_end,
+    CommandError, GoCacheAccess, MAX_COPY_BYTES, Program, copy_file, copy_tree, run_to_completion,
 };
 
-/// How submissions become programs.
+/// Options for finding and building the program in each submission.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
-pub struct Recipe {
+pub struct BuildOptions {
     /// With --all: a glob for each submission's program, such as 'src/*.py'. By default, Splitbrain
     /// looks for a single executable file, then for main.* or node.*.
     #[arg(long = "program", value_name = "PATTERN", requires = "all", value_parser = |text: &str| Pattern::new(text).map(|_| text.to_owned()))]
@@ -35,43 +35,44 @@ pub struct Recipe {
     build_limit: u32,
 }
 
-/// Why a submission has no program.
+/// An error that prevents a submission from being run.
 #[derive(Debug)]
-pub struct Unusable {
-    /// `no-program`, `build-failed` or `machine-failed`.
-    pub cause: &'static str,
-    /// The first error.
-    pub note: String,
+pub struct SubmissionError {
+    /// The error kind: `no-program`, `build-failed` or `machine-failed`.
+    pub kind: &'static str,
+    /// A description of the problem, such as the first compiler error.
+    pub message: String,
 }
 
 const MACHINE_FAILED: &str = "machine-failed";
 
-impl Unusable {
-    /// Returns the submission's verdict, which is unknown if the machine is to blame.
+impl SubmissionError {
+    /// Returns the submission's verdict: unknown if the host machine failed, and invalid otherwise.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
-        match self.cause {
+        match self.kind {
             MACHINE_FAILED => Verdict::Unknown,
             _ => Verdict::Invalid,
         }
     }
 }
 
-fn machine_failed(failure: &Cause) -> Unusable {
-    Unusable {
-        cause: MACHINE_FAILED,
-        note: failure.to_string(),
+fn machine_error(failure: &StopReason) -> SubmissionError {
+    SubmissionError {
+        kind: MACHINE_FAILED,
+        message: failure.to_string(),
     }
 }
 
-fn no_program(note: String) -> Unusable {
-    Unusable {
-        cause: "no-program",
-        note,
+fn no_program_error(message: String) -> SubmissionError {
+    SubmissionError {
+        kind: "no-program",
+        message,
     }
 }
 
-/// By ending: the command that builds `.built/bin/*` from the file `$1` and those beside it.
+/// Build commands by file extension. Each compiles the file `$1` and its sibling sources into
+/// `.built`.
 const COMPILERS: [(&str, &str); 6] = [
     (
         "go",
@@ -89,7 +90,7 @@ const COMPILERS: [(&str, &str); 6] = [
     ),
     ("java", "javac -cp '.:*:lib/*' -d .built ./*.java"),
 ];
-/// By ending: what runs a script that cannot be started by itself.
+/// Interpreters by file extension, for scripts that are not executable or have no shebang line.
 const INTERPRETERS: [(&str, &str); 5] = [
     ("py", "python3"),
     ("js", "node"),
@@ -98,48 +99,58 @@ const INTERPRETERS: [(&str, &str); 5] = [
     ("sh", "sh"),
 ];
 
-fn by_ending(table: &[(&str, &'static str)], file: &Path) -> Option<&'static str> {
-    let ending = file
+fn lookup_by_extension(table: &[(&str, &'static str)], file: &Path) -> Option<&'static str> {
+    let extension = file
         .extension()
-        .filter(|ending| *ending != "toml" || file.ends_with("Cargo.toml"))?;
-    Some(table.iter().find(|(known, _)| ending == *known)?.1)
+        .filter(|extension| *extension != "toml" || file.ends_with("Cargo.toml"))?;
+    Some(table.iter().find(|(known, _)| extension == *known)?.1)
 }
 
 fn is_executable(file: &Path) -> bool {
     fs::metadata(file).is_ok_and(|file| file.permissions().mode() & 0o100 != 0)
 }
 
-impl Recipe {
-    /// Copies a file or a folder to an absolute path, and runs `--build` there.
+impl BuildOptions {
+    /// Copies the file or directory `from` into the directory `copy`, then runs the `--build`
+    /// command there, if any. `copy` must be an absolute path.
     ///
     /// # Errors
-    /// When it cannot be read, or the build fails.
-    pub async fn copy(&self, from: &Path, copy: &Path) -> Result<(), Unusable> {
+    ///
+    /// Fails if the submission cannot be copied or the build fails.
+    pub async fn copy_and_build(&self, from: &Path, copy: &Path) -> Result<(), SubmissionError> {
         let file = copy.join(from.file_name().unwrap_or_default());
         let copied = match from.is_dir() && !from.is_symlink() {
             true => copy_tree(from, copy),
             false => fs::create_dir_all(copy)
                 .and_then(|()| copy_file(from, &file, MAX_COPY_BYTES).map(drop)),
         };
-        copied.map_err(|error| match copy.parent().and_then(Cause::of_full_disk) {
-            Some(failure) => machine_failed(&failure),
-            None => no_program(format!("cannot read the submission: {error}")),
-        })?;
+        copied.map_err(
+            |error| match copy.parent().and_then(StopReason::detect_full_disk) {
+                Some(failure) => machine_error(&failure),
+                None => no_program_error(format!("cannot read the submission: {error}")),
+            },
+        )?;
         match &self.build {
-            Some(command) => self.shell(command, copy, copy, "").await,
+            Some(command) => self.run_shell(command, copy, copy, "").await,
             None => Ok(()),
         }
     }
 
-    /// The program in the copy of a submission, compiled if it is a source file.
+    /// Finds the program in `copy`, the copy of the submission `from`, and compiles it if
+    /// necessary.
     ///
     /// # Errors
-    /// When there is none, or several, or it does not compile.
-    pub async fn program(&self, from: &Path, copy: &Path) -> Result<Program, Unusable> {
-        let is_alone = from.is_file() && self.build.is_none();
-        let file = find(
+    ///
+    /// Fails unless exactly one program is found, or if compilation fails.
+    pub async fn prepare_program(
+        &self,
+        from: &Path,
+        copy: &Path,
+    ) -> Result<Program, SubmissionError> {
+        let is_single_file = from.is_file() && self.build.is_none();
+        let file = find_program(
             copy,
-            if is_alone {
+            if is_single_file {
                 Some("*")
             } else {
                 self.pattern.as_deref()
@@ -149,16 +160,16 @@ impl Recipe {
             file.parent().unwrap_or(copy),
             file.to_string_lossy().into_owned(),
         );
-        let Some(compiler) = by_ending(&COMPILERS, &file) else {
-            let has_interpreter = || fs::read(&file).is_ok_and(|text| text.starts_with(b"#!"));
-            return Ok(match by_ending(&INTERPRETERS, &file) {
-                Some(interpreter) if !(is_executable(&file) && has_interpreter()) => {
+        let Some(compiler) = lookup_by_extension(&COMPILERS, &file) else {
+            let has_shebang = || fs::read(&file).is_ok_and(|text| text.starts_with(b"#!"));
+            return Ok(match lookup_by_extension(&INTERPRETERS, &file) {
+                Some(interpreter) if !(is_executable(&file) && has_shebang()) => {
                     Program::new(interpreter, &[path])
                 }
                 _ => Program::new(file, &[]),
             });
         };
-        self.shell(
+        self.run_shell(
             &format!("mkdir -p .built/bin && {compiler}"),
             dir,
             copy,
@@ -174,61 +185,73 @@ impl Recipe {
             let classes = format!("{0}/.built:{0}/*:{0}/lib/*", dir.display());
             return Ok(Program::new("java", &["-cp".to_owned(), classes, class]));
         }
-        Ok(Program::new(find(&dir.join(".built/bin"), Some("*"))?, &[]))
+        Ok(Program::new(
+            find_program(&dir.join(".built/bin"), Some("*"))?,
+            &[],
+        ))
     }
 
-    /// Runs a command in a directory; its logs are beside the copy.
-    async fn shell(
+    /// Runs a shell command in `dir` with `argument` as `$1`, subject to the build timeout. Logs go
+    /// to the parent directory of `copy`.
+    async fn run_shell(
         &self,
         command: &str,
         dir: &Path,
         copy: &Path,
         argument: &str,
-    ) -> Result<(), Unusable> {
+    ) -> Result<(), SubmissionError> {
         let shell = Program::new("sh", &["-c", command, "sh", argument].map(String::from));
         let shell = Program {
             dir: Some(dir.to_owned()),
             folder: Some(copy.to_owned()),
             go_cache: if argument.ends_with(".go") {
-                GoCache::Fills
+                GoCacheAccess::Fills
             } else {
-                GoCache::Own
+                GoCacheAccess::Own
             },
             ..shell
         };
-        let running = run_to_end(
+        let running = run_to_completion(
             &shell,
             "build",
             copy.parent().unwrap_or(copy),
             Duration::MAX,
         );
-        let note = match tokio::time::timeout(Duration::from_secs(self.build_limit.into()), running)
-            .await
-        {
-            Ok(Ok(())) => return Ok(()),
-            Ok(Err(Unfinished {
-                machine: Some(failure),
-                ..
-            })) => return Err(machine_failed(&failure)),
-            Ok(Err(Unfinished { why, output, .. })) => {
-                let log = fs::read(copy.with_file_name("build.stderr.log")).unwrap_or_default();
-                let all = format!("{}\n{}", String::from_utf8_lossy(&log), output.join("\n"));
-                let why = display_text(&why);
-                format!("the build failed: {}", first_error(&all).unwrap_or(&*why))
-            }
-            Err(_) => format!(
-                "the build took more than {} s (--build-limit)",
-                self.build_limit
-            ),
-        };
-        Err(Unusable {
-            cause: "build-failed",
-            note: results::quote::shorten(&note, 300),
+        let message =
+            match tokio::time::timeout(Duration::from_secs(self.build_limit.into()), running).await
+            {
+                Ok(Ok(())) => return Ok(()),
+                Ok(Err(CommandError {
+                    host_failure: Some(failure),
+                    ..
+                })) => return Err(machine_error(&failure)),
+                Ok(Err(CommandError {
+                    reason: why,
+                    output,
+                    ..
+                })) => {
+                    let log = fs::read(copy.with_file_name("build.stderr.log")).unwrap_or_default();
+                    let all = format!("{}\n{}", String::from_utf8_lossy(&log), output.join("\n"));
+                    let reason = display_text(&why);
+                    format!(
+                        "the build failed: {}",
+                        first_error(&all).unwrap_or(&*reason)
+                    )
+                }
+                Err(_) => format!(
+                    "the build took more than {} s (--build-limit)",
+                    self.build_limit
+                ),
+            };
+        Err(SubmissionError {
+            kind: "build-failed",
+            message: results::quote::truncate_middle(&message, 300),
         })
     }
 }
 
-/// The first line of a compiler that says `error`, or else the first that is no heading.
+/// Returns the first error line in compiler output. Falls back to the first non-empty line that
+/// does not start with `#`.
 fn first_error(output: &str) -> Option<&str> {
     let mut lines = output
         .lines()
@@ -240,20 +263,23 @@ fn first_error(output: &str) -> Option<&str> {
         .or(lines.next())
 }
 
-/// The one file that a pattern names, or that the first rule leaves which applies to any.
-fn find(dir: &Path, pattern: Option<&str>) -> Result<PathBuf, Unusable> {
-    let whole = format!(
+/// Returns the only file in `dir` that matches `pattern`.
+///
+/// Without a pattern, considers executables and source files. Prefers a single executable, then a
+/// single file named `main.*`, `node.*` or `Cargo.toml`.
+fn find_program(dir: &Path, pattern: Option<&str>) -> Result<PathBuf, SubmissionError> {
+    let full_pattern = format!(
         "{}/{}",
         Pattern::escape(&dir.to_string_lossy()),
         pattern.unwrap_or("[!.]*")
     );
-    let all = glob::glob(&whole).into_iter().flatten().flatten();
+    let all = glob::glob(&full_pattern).into_iter().flatten().flatten();
     let mut files: Vec<PathBuf> = all
         .filter(|file| file.is_file() && is_within(file, dir))
         .collect();
     let is_source = |file: &Path| {
-        by_ending(&COMPILERS, file)
-            .or(by_ending(&INTERPRETERS, file))
+        lookup_by_extension(&COMPILERS, file)
+            .or(lookup_by_extension(&INTERPRETERS, file))
             .is_some()
     };
     let is_main = |file: &Path| {
@@ -265,14 +291,14 @@ fn find(dir: &Path, pattern: Option<&str>) -> Result<PathBuf, Unusable> {
     if pattern.is_none() {
         files.retain(|file| is_executable(file) || is_source(file));
         let rules: [&dyn Fn(&Path) -> bool; 2] = [&is_executable, &is_main];
-        let left = rules.map(|rule| {
+        let candidates = rules.map(|rule| {
             files
                 .iter()
                 .filter(|file| rule(file))
                 .cloned()
                 .collect::<Vec<_>>()
         });
-        files = left
+        files = candidates
             .into_iter()
             .find(|left| left.len() == 1)
             .unwrap_or(files);
@@ -284,13 +310,13 @@ fn find(dir: &Path, pattern: Option<&str>) -> Result<PathBuf, Unusable> {
         .collect();
     match (&files[..], pattern) {
         ([only], _) => Ok(only.clone()),
-        ([], Some(pattern)) => Err(no_program(format!(
+        ([], Some(pattern)) => Err(no_program_error(format!(
             "no program found: no file matches {pattern}"
         ))),
-        ([], None) => Err(no_program(
+        ([], None) => Err(no_program_error(
             "no program found: expected an executable file, main.* or node.*".to_owned(),
         )),
-        _ => Err(no_program(format!(
+        _ => Err(no_program_error(format!(
             "several programs found: {}. Choose one with --program",
             names.join(", ")
         ))),
@@ -302,7 +328,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_program_of_a_folder_is_found_or_missed() {
+    fn finds_program_or_reports_error() {
         for (files, pattern, expected) in [
             ("run+ main.py", None, "/run"),
             ("main.py util.py main.md", None, "/main.py"),
@@ -319,7 +345,7 @@ mod tests {
             let dir = tempfile::Builder::new()
                 .prefix("[a]")
                 .tempdir()
-                .expect("a directory");
+                .expect("failed to create a temporary directory");
             for name in files.split(' ') {
                 let (file, mode) = (
                     dir.path().join(name.trim_end_matches('+')),
@@ -327,10 +353,10 @@ mod tests {
                 );
                 fs::write(&file, "")
                     .and_then(|()| fs::set_permissions(&file, PermissionsExt::from_mode(mode)))
-                    .expect("written");
+                    .expect("failed to create the test file");
             }
-            let found = find(dir.path(), pattern)
-                .map_or_else(|why| why.note, |file| file.display().to_string());
+            let found = find_program(dir.path(), pattern)
+                .map_or_else(|error| error.message, |file| file.display().to_string());
             assert!(found.contains(expected), "{files}: {found}");
         }
     }

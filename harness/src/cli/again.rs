@@ -1,4 +1,4 @@
-//! Runs plans that were recorded, for `replay` and `shrink`.
+//! Re-runs recorded plans, for `replay` and `shrink`.
 
 use std::path::Path;
 
@@ -6,33 +6,34 @@ use results::{Exit, VerdictDocument};
 use tokio::runtime::Runtime;
 use workloads::Event;
 
-use super::Failure;
-use super::interrupt::Interrupts;
+use super::CliError;
+use super::interrupt::InterruptListener;
 use super::output::Output;
 use super::progress::Progress;
 use crate::plan::Plan;
-use crate::run::{self, Clock, Place};
-use crate::stop::Budget;
+use crate::run::{self, ClockMode, RunLocation};
+use crate::stop::RunLimits;
 use crate::supervisor::Program;
 
-/// Runs plans with one program, until a signal comes.
-pub(super) struct Again<'a> {
+/// A runner that executes plans against one program and stops a run when a signal arrives.
+pub(super) struct TrialRunner<'a> {
     program: Program,
-    clock: Clock,
+    clock: ClockMode,
     output: &'a Output,
     runtime: Runtime,
-    interrupts: Interrupts,
+    interrupts: InterruptListener,
 }
 
-impl<'a> Again<'a> {
+impl<'a> TrialRunner<'a> {
+    /// Creates a runner with its own Tokio runtime and installs the signal handlers.
     pub(super) fn new(
         program: Program,
-        clock: Clock,
-        budget: Budget,
+        clock: ClockMode,
+        budget: RunLimits,
         output: &'a Output,
-    ) -> Result<Self, Failure> {
-        let runtime = crate::cli::runtime()?;
-        let interrupts = runtime.block_on(async { Interrupts::listen(budget) })?;
+    ) -> Result<Self, CliError> {
+        let runtime = crate::cli::build_runtime()?;
+        let interrupts = runtime.block_on(async { InterruptListener::install(budget) })?;
         Ok(Self {
             program,
             clock,
@@ -42,37 +43,48 @@ impl<'a> Again<'a> {
         })
     }
 
-    /// Runs a plan in this directory. What is said of it while it lasts begins with the label.
+    /// Runs `plan`, writes the results to `dir` and passes each event to `on_event`. The progress
+    /// line starts with `label`.
     pub(super) fn run(
         &mut self,
         plan: &Plan,
-        place: &Path,
+        dir: &Path,
         label: &str,
-        watcher: &mut dyn FnMut(&Event),
-    ) -> Result<VerdictDocument, Failure> {
+        on_event: &mut dyn FnMut(&Event),
+    ) -> Result<VerdictDocument, CliError> {
         let mut progress = Progress::new(self.output, label);
-        let mut both = |event: &Event| {
-            watcher(event);
-            progress.take(event);
+        let mut dispatch = |event: &Event| {
+            on_event(event);
+            progress.on_event(event);
         };
-        // The new run names the program that runs, in the recorded spelling if that is the same.
+        // Record the program that actually runs. If it is unchanged, keep the original command
+        // line.
         let mut plan = plan.clone();
-        let here = std::env::current_dir()?;
-        let named = plan
+        let cwd = std::env::current_dir()?;
+        let recorded_program = plan
             .bin
             .split_first()
             .map(|(bin, args)| Program::new(bin, args));
-        if named.map(|named| named.anchored(&here)) != Some(self.program.anchored(&here)) {
-            plan.bin = run::program_words(&self.program);
+        if recorded_program.map(|named| named.to_absolute(&cwd))
+            != Some(self.program.to_absolute(&cwd))
+        {
+            plan.bin = run::program_argv(&self.program);
         }
-        let place = Place::At(place.to_owned());
-        let stops = &mut self.interrupts.stops;
-        let running = run::run_plan(&plan, &self.program, &place, self.clock, &mut both, stops);
+        let place = RunLocation::Exact(dir.to_owned());
+        let cancellation = &mut self.interrupts.cancellation;
+        let running = run::run_plan(
+            &plan,
+            &self.program,
+            &place,
+            self.clock,
+            &mut dispatch,
+            cancellation,
+        );
         Ok(self.runtime.block_on(running)?)
     }
 
-    /// The exit code that a signal demands, if there was one.
-    pub(super) fn signalled(&self) -> Option<Exit> {
-        self.interrupts.exit()
+    /// Returns the exit code for the last signal received, if any.
+    pub(super) fn signal_exit_code(&self) -> Option<Exit> {
+        self.interrupts.exit_code()
     }
 }

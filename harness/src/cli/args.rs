@@ -1,4 +1,4 @@
-//! All commands and their arguments.
+//! The clap definitions of the subcommands and their arguments.
 
 use std::path::PathBuf;
 
@@ -9,8 +9,8 @@ use super::limit_flags::LimitFlags;
 use super::report_flags::ReportFlags;
 use super::run_flags::RunFlags;
 use super::{campaign, check, check_suite, report, serve, store};
-use crate::batch::Recipe;
-use crate::run::Clock;
+use crate::batch::BuildOptions;
+use crate::run::ClockMode;
 
 /// A Jepsen-style test harness and consistency checker with deterministic replay.
 #[derive(Debug, Parser)]
@@ -22,7 +22,7 @@ use crate::run::Clock;
     max_term_width = 100
 )]
 pub(crate) struct Cli {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub(super) command: Command,
 
@@ -39,7 +39,7 @@ pub(crate) struct Cli {
     pub(super) verbose: bool,
 }
 
-/// The commands.
+/// The subcommands of `splitbrain`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Test a node program with one workload, optionally under faults.
@@ -76,7 +76,7 @@ pub(crate) enum Command {
     List {
         /// The kind of item to list.
         #[arg(value_enum, value_name = "KIND")]
-        what: ListWhat,
+        what: ListKind,
         #[command(flatten)]
         filters: store::RunFilters,
     },
@@ -125,10 +125,10 @@ pub(crate) enum Command {
     Man,
 }
 
-/// `splitbrain test`.
+/// Arguments for `splitbrain test`.
 #[derive(Debug, Args)]
 pub(crate) struct TestArgs {
-    /// The run.
+    /// Workload, network and fault options.
     #[command(flatten)]
     pub(super) run: RunFlags,
 
@@ -149,12 +149,12 @@ pub(crate) struct TestArgs {
     #[arg(long)]
     pub(super) log_net_recv: bool,
 
-    /// The node program and where results go.
+    /// Program and output options.
     #[command(flatten)]
     pub(super) program: ProgramArgs,
 }
 
-/// `splitbrain grade`.
+/// Arguments for `splitbrain grade`.
 #[derive(Debug, Args)]
 pub(crate) struct GradeArgs {
     /// A suite name (see `splitbrain list suites`) or a TOML file.
@@ -187,17 +187,17 @@ pub(crate) struct GradeArgs {
     pub(super) jobs: Option<u16>,
 
     #[command(flatten)]
-    pub(super) recipe: Recipe,
+    pub(super) recipe: BuildOptions,
 
     #[command(flatten)]
     pub(super) strictness: super::strictness::Strictness,
 
-    /// The node program and where results go.
+    /// Program and output options.
     #[command(flatten)]
     pub(super) program: ProgramArgs,
 }
 
-/// `splitbrain cluster`.
+/// Arguments for `splitbrain cluster`.
 #[derive(Debug, Args)]
 pub(crate) struct ClusterArgs {
     /// A scenario name (see `splitbrain list scenarios`) or file.
@@ -235,7 +235,7 @@ pub(crate) struct ClusterArgs {
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 
-    /// How long a run may take.
+    /// Time limits and sandbox options.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
 
@@ -243,7 +243,7 @@ pub(crate) struct ClusterArgs {
     pub(super) reports: ReportFlags,
 }
 
-/// `splitbrain replay`.
+/// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {
     /// The run to replay [default: runs/latest]
@@ -268,15 +268,15 @@ pub(crate) struct ReplayArgs {
     pub(super) out: Option<PathBuf>,
 
     /// Clock to use. An exact replay requires virtual time.
-    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = Time::Auto)]
-    pub(super) time: Time,
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
+    pub(super) time: ClockChoice,
 
-    /// How long a run may take.
+    /// Time limits and sandbox options.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
 }
 
-/// `splitbrain shrink`.
+/// Arguments for `splitbrain shrink`.
 #[derive(Debug, Args)]
 pub(crate) struct ShrinkArgs {
     /// The failed run to shrink [default: runs/latest]
@@ -308,12 +308,12 @@ pub(crate) struct ShrinkArgs {
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(super) format: Format,
 
-    /// How long a run may take.
+    /// Time limits and sandbox options.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
 }
 
-/// What `test` and `grade` share.
+/// Arguments shared by `test` and `grade`.
 #[derive(Debug, Args)]
 pub(crate) struct ProgramArgs {
     /// The node program.
@@ -343,15 +343,15 @@ pub(crate) struct ProgramArgs {
 
     /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
     /// time if it is available. Transcript items always run in real time.
-    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = Time::Auto)]
-    pub(super) time: Time,
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
+    pub(super) time: ClockChoice,
 
     /// Execute each run twice to verify that it is deterministic (virtual time only). A passing run
     /// is reported as UNKNOWN if the second execution differs.
     #[arg(long)]
     pub(super) verify: bool,
 
-    /// How long a run may take.
+    /// Time limits and sandbox options.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
 
@@ -368,9 +368,9 @@ pub(crate) enum Format {
     Json,
 }
 
-/// Which clock runs have.
+/// The value of `--time`, which selects virtual or real time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Time {
+pub(crate) enum ClockChoice {
     /// Virtual time if this machine supports it, otherwise real time.
     Auto,
     /// Simulated clock: deterministic, skips idle time.
@@ -379,19 +379,20 @@ pub(crate) enum Time {
     Real,
 }
 
-impl Time {
-    pub(super) fn clock(self) -> Clock {
+impl ClockChoice {
+    /// Converts the flag value to the corresponding `ClockMode`.
+    pub(super) fn to_clock(self) -> ClockMode {
         match self {
-            Self::Auto => Clock::Auto,
-            Self::Virtual => Clock::Virtual,
-            Self::Real => Clock::Real,
+            Self::Auto => ClockMode::Auto,
+            Self::Virtual => ClockMode::Virtual,
+            Self::Real => ClockMode::Real,
         }
     }
 }
 
-/// What `list` lists.
+/// The kind of item that `splitbrain list` prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum ListWhat {
+pub(crate) enum ListKind {
     /// Workloads for `test -w`.
     Workloads,
     /// Faults for `test --nemesis`.
@@ -414,7 +415,7 @@ pub(crate) enum ListWhat {
     Runs,
 }
 
-/// Which document a schema describes.
+/// The document or file type whose JSON Schema `splitbrain schema` prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum SchemaName {
     /// `verdict.json` and `test --format json`.
@@ -441,7 +442,7 @@ pub(crate) enum SchemaName {
     Workload,
 }
 
-/// When to use color.
+/// The value of `--color`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ColorWhen {
     /// On a terminal, unless `NO_COLOR` is set.
@@ -453,7 +454,7 @@ pub(crate) enum ColorWhen {
 }
 
 impl ColorWhen {
-    /// Makes the choice known to all that print.
+    /// Sets the global color choice for stdout and stderr.
     pub(super) fn apply(self) {
         match self {
             Self::Auto => {}

@@ -10,24 +10,24 @@ use results::{Exit, render};
 use workloads::random::Seed;
 use workloads::suite::{ItemKind, Suite};
 use workloads::variant::Variant;
-use workloads::{Bug, workload_of};
+use workloads::{Bug, resolve_workload};
 
-use super::Failure;
-use super::args::{Format, Time};
-use super::grade::Watcher;
-use super::interrupt::Interrupts;
+use super::CliError;
+use super::args::{ClockChoice, Format};
+use super::grade::ProgressReporter;
+use super::interrupt::InterruptListener;
 use super::limit_flags::LimitFlags;
-use super::node::{YES_MAN, is_reference, reference};
+use super::node::{ACK_ONLY_NODE, is_reference_bug, reference_program};
 use super::output::Output;
-use super::store::directory;
-use super::suite::{self, Subject};
-use super::test::draw_seed;
+use super::store::create_result_dir;
+use super::suite::{self, GradeTarget};
+use super::test::random_seed;
 use crate::grade::{GradeRequest, check_start};
-use crate::mutation::{Baseline, Mutant, Target, derive, wrapper};
-use crate::stop::Stops;
+use crate::mutation::{Baseline, Mutant, MutationTarget, derive_mutant, wrapper};
+use crate::stop::Cancellation;
 use crate::supervisor::Program;
 
-/// `splitbrain check-suite`.
+/// Arguments for `splitbrain check-suite`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckSuiteArgs {
     /// A suite name (see `splitbrain list suites`) or a TOML file.
@@ -73,7 +73,7 @@ pub(crate) struct CheckSuiteArgs {
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
 
-    /// How long a run may take.
+    /// Time limits and sandbox options.
     #[command(flatten)]
     pub(super) limits: LimitFlags,
 }
@@ -88,64 +88,65 @@ impl CheckSuiteArgs {
         !self.variant.is_empty() || !self.broken.is_empty()
     }
 
-    fn selects(&self, variant: Variant) -> bool {
+    fn is_selected(&self, variant: Variant) -> bool {
         let is_named = |name: &String| name == "all" || name == variant.as_str();
         !self.has_selection() || self.variant.iter().any(is_named)
     }
 }
 
-/// `splitbrain variant`.
+/// Arguments for the hidden `splitbrain variant` command.
 #[derive(Debug, Args)]
 pub(crate) struct VariantArgs {
     #[command(flatten)]
-    config: wrapper::Config,
+    config: wrapper::WrapperConfig,
     /// The correct program.
     bin: PathBuf,
-    /// Its arguments.
+    /// Arguments for the program.
     args: Vec<String>,
 }
 
 /// Runs a program as a variant, and exits with the program's code.
-pub(super) fn run_variant(variant: &VariantArgs) -> Result<Exit, Failure> {
+pub(super) fn run_variant(variant: &VariantArgs) -> Result<Exit, CliError> {
     match wrapper::run(&variant.config, &variant.bin, &variant.args) {
         Ok(code) => std::process::exit(code),
         Err(error) => {
             let message = format!("cannot run {}: {error}", variant.bin.display());
-            Err(Failure::new(Exit::Io, message))
+            Err(CliError::new(Exit::Io, message))
         }
     }
 }
 
-pub(super) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, Failure> {
-    let suite = suite::chosen(suite::load(&args.suite)?, &[])?;
-    let seed = args.seed.unwrap_or_else(draw_seed);
+/// Runs `splitbrain check-suite`.
+pub(super) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, CliError> {
+    let suite = suite::select_items(suite::load(&args.suite)?, &[])?;
+    let seed = args.seed.unwrap_or_else(random_seed);
     let request = |program, dir| {
-        let subject = Subject {
+        let subject = GradeTarget {
             program,
             dir,
             seed,
-            clock: Time::Auto.clock(),
+            clock: ClockChoice::Auto.to_clock(),
             verify: false,
         };
-        subject.request(suite.clone())
+        subject.build_request(suite.clone())
     };
     let correct = request(correct_program(args, &suite)?, args.dir.clone())?;
     let mut broken = Vec::new();
     for command in &args.broken {
-        let (program, dir) = broken_program(command, args.dir.clone());
+        let (program, dir) = parse_broken_arg(command, args.dir.clone());
         broken.push((command.as_str(), request(program, dir)?));
     }
-    let check = Check {
+    let check = SuiteCheck {
         args,
         correct,
         broken,
-        dir: directory(&format!("check-{}", suite.name), seed)?,
+        dir: create_result_dir(&format!("check-{}", suite.name), seed)?,
         output,
     };
-    super::runtime()?.block_on(async {
-        let mut interrupts = Interrupts::listen(args.limits.budget())?;
-        let Some(mut document) = check.run(&mut interrupts.stops).await? else {
-            return Ok(interrupts.exit().unwrap_or(Exit::Interrupted));
+    super::build_runtime()?.block_on(async {
+        let mut interrupts = InterruptListener::install(args.limits.budget())?;
+        let Some(mut document) = check.run(&mut interrupts.cancellation).await? else {
+            return Ok(interrupts.exit_code().unwrap_or(Exit::Interrupted));
         };
         (document.seed, document.record) = (seed.to_string(), check.dir.display().to_string());
         document.exhaustive = !args.quick && args.variant.is_empty();
@@ -157,18 +158,21 @@ pub(super) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, Failur
     })
 }
 
-struct Check<'a> {
+struct SuiteCheck<'a> {
     args: &'a CheckSuiteArgs,
     correct: GradeRequest,
-    /// The programs of `--broken`, by their commands.
+    /// The command and the grading request for each `--broken` program.
     broken: Vec<(&'a str, GradeRequest)>,
     dir: PathBuf,
     output: &'a Output,
 }
 
-impl Check<'_> {
-    /// Grades the correct program and all mutants. Returns `None` if it was interrupted.
-    async fn run(&self, stop: &mut Stops) -> Result<Option<SuiteCheckDocument>, Failure> {
+impl SuiteCheck<'_> {
+    /// Grades the correct program and all mutants. Returns `None` if interrupted.
+    async fn run(
+        &self,
+        cancellation: &mut Cancellation,
+    ) -> Result<Option<SuiteCheckDocument>, CliError> {
         let broken = self.broken.iter().map(|(name, request)| (*name, request));
         for (name, request) in [("the correct program", &self.correct)]
             .into_iter()
@@ -176,18 +180,18 @@ impl Check<'_> {
         {
             let mut request = request.clone();
             request.dir.clone_from(&self.dir);
-            if let Some(start) = check_start(&request, stop).await {
+            if let Some(start) = check_start(&request, cancellation).await {
                 let message = format!(
                     "cannot check the suite, because {name} failed at startup: {}",
                     start.summary
                 );
-                return Err(Failure::usage(message));
+                return Err(CliError::usage(message));
             }
         }
-        let (mut watcher, mut baselines) = (Watcher::new(self.output), Vec::new());
-        for target in Target::split(&self.correct) {
+        let (mut watcher, mut baselines) = (ProgressReporter::new(self.output), Vec::new());
+        for target in MutationTarget::split_request(&self.correct) {
             match target
-                .observe(&self.dir.join("0"), &mut watcher, stop)
+                .run_baseline(&self.dir.join("0"), &mut watcher, cancellation)
                 .await
             {
                 Some(baseline) => baselines.push(baseline),
@@ -195,9 +199,15 @@ impl Check<'_> {
             }
         }
         let mut variants = Vec::new();
-        for (number, mutant) in (1..).zip(self.mutants(&baselines)?) {
+        for (number, mutant) in (1..).zip(self.collect_mutants(&baselines)?) {
             let dir = self.dir.join(number.to_string());
-            let checked = mutant.check(&baselines, &dir, self.args.quick, &mut watcher, stop);
+            let checked = mutant.check(
+                &baselines,
+                &dir,
+                self.args.quick,
+                &mut watcher,
+                cancellation,
+            );
             match checked.await {
                 Some(variant) => variants.push(variant),
                 None => return Ok(None),
@@ -208,21 +218,24 @@ impl Check<'_> {
         Ok(Some(SuiteCheckDocument::new(suite, items, variants)))
     }
 
-    fn mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, Failure> {
+    fn collect_mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, CliError> {
         let mut mutants = Vec::new();
-        for variant in Variant::ALL.iter().filter(|one| self.args.selects(**one)) {
-            mutants.extend(derive(*variant, baselines)?);
+        for variant in Variant::ALL
+            .iter()
+            .filter(|one| self.args.is_selected(**one))
+        {
+            mutants.extend(derive_mutant(*variant, baselines)?);
         }
         for (name, request) in &self.broken {
-            let targets = Target::split(request).into_iter();
+            let targets = MutationTarget::split_request(request).into_iter();
             let requests = targets.map(|target| Some(target.request));
-            mutants.push(Mutant::broken(name, requests.collect()));
+            mutants.push(Mutant::new_broken(name, requests.collect()));
         }
         if !self.args.has_selection() {
-            mutants.extend(bugs(&Target::split(&self.correct))?);
+            mutants.extend(bug_mutants(&MutationTarget::split_request(&self.correct))?);
         }
         if mutants.is_empty() {
-            return Err(Failure::usage(
+            return Err(CliError::usage(
                 "missing --broken DIR: specify a directory of broken programs, laid out like --dir",
             ));
         }
@@ -230,29 +243,31 @@ impl Check<'_> {
     }
 }
 
-/// Returns `--bin`, or else the reference node of the suite's workloads.
-fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Program>, Failure> {
+/// Returns the `--bin` program, or else the reference node for the suite's workloads.
+fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Program>, CliError> {
     if let Some(bin) = &args.bin {
         return Ok(Some(Program::new(bin, &args.args)));
     }
     let workloads = suite.items.iter().filter_map(|item| match &item.kind {
-        ItemKind::Run(run) if args.dir.is_none() => workload_of(&run.options).ok(),
+        ItemKind::Run(run) if args.dir.is_none() => resolve_workload(&run.options).ok(),
         _ => None,
     });
-    let bugs = workloads.filter_map(|workload| workload.bugs.iter().find(|bug| is_reference(bug)));
+    let bugs =
+        workloads.filter_map(|workload| workload.bugs.iter().find(|bug| is_reference_bug(bug)));
     let mut nodes = bugs
         .map(|bug| bug.node)
         .collect::<BTreeSet<_>>()
         .into_iter();
     Ok(match (nodes.next(), nodes.next()) {
         (None, _) => None,
-        (Some(node), None) => Some(reference(node, None)?),
-        (Some(_), Some(_)) => Some(reference("{workload}", None)?),
+        (Some(node), None) => Some(reference_program(node, None)?),
+        (Some(_), Some(_)) => Some(reference_program("{workload}", None)?),
     })
 }
 
-/// Returns the program and the directory of programs for a value of `--broken`.
-fn broken_program(command: &str, dir: Option<PathBuf>) -> (Option<Program>, Option<PathBuf>) {
+/// Parses a `--broken` value, which is a directory, a file or a command line. Returns the program
+/// and the directory of programs.
+fn parse_broken_arg(command: &str, dir: Option<PathBuf>) -> (Option<Program>, Option<PathBuf>) {
     let words: Vec<String> = command.split_whitespace().map(str::to_owned).collect();
     match (Path::new(command), words.split_first()) {
         (path, _) if path.is_dir() => (None, Some(path.to_owned())),
@@ -261,34 +276,39 @@ fn broken_program(command: &str, dir: Option<PathBuf>) -> (Option<Program>, Opti
     }
 }
 
-/// Returns a mutant for each bug in the workloads' files, or `yes-man` if there is none.
-fn bugs(targets: &[Target]) -> Result<Vec<Mutant>, Failure> {
-    let bugs_of = |target: &Target| -> &'static [Bug] {
+/// Returns a mutant for each bug listed in the workload files. If there are none, falls back to the
+/// `yes-man` node.
+fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, CliError> {
+    let target_bugs = |target: &MutationTarget| -> &'static [Bug] {
         target.workload.map_or(&[], |workload| &workload.bugs)
     };
-    let names = targets.iter().flat_map(bugs_of).map(|bug| bug.name);
+    let names = targets.iter().flat_map(target_bugs).map(|bug| bug.name);
     let mut mutants = Vec::new();
     for name in names.collect::<BTreeSet<_>>() {
         let mut requests = Vec::new();
         for target in targets {
-            let program = match bugs_of(target).iter().find(|bug| bug.name == name) {
-                Some(bug) if is_reference(bug) => Some(reference(bug.node, Some(name))?),
+            let program = match target_bugs(target).iter().find(|bug| bug.name == name) {
+                Some(bug) if is_reference_bug(bug) => {
+                    Some(reference_program(bug.node, Some(name))?)
+                }
                 Some(_) => target.request.program.clone().map(|mut program| {
                     program.args.extend(["--bug", name].map(String::from));
                     program
                 }),
                 None => None,
             };
-            requests.push(program.and_then(|program| target.with_program(program)));
+            requests.push(program.and_then(|program| target.request_with_program(program)));
         }
-        mutants.push(Mutant::broken(name, requests));
+        mutants.push(Mutant::new_broken(name, requests));
     }
     if mutants.is_empty() {
-        let program = reference(YES_MAN, None)?;
-        let requests = targets.iter().map(|one| one.with_program(program.clone()));
+        let program = reference_program(ACK_ONLY_NODE, None)?;
+        let requests = targets
+            .iter()
+            .map(|target| target.request_with_program(program.clone()));
         let requests: Vec<_> = requests.collect();
         if requests.iter().any(Option::is_some) {
-            mutants.push(Mutant::broken(YES_MAN, requests));
+            mutants.push(Mutant::new_broken(ACK_ONLY_NODE, requests));
         }
     }
     Ok(mutants)

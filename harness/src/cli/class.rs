@@ -1,119 +1,129 @@
-//! `splitbrain grade --all`: a directory of submissions, several at a time.
+//! `splitbrain grade --all`: grades a directory of submissions in parallel.
 
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use results::Exit;
 use results::document::{ClassDocument, GradeDocument, Submission};
-use results::outcome::{CLASS, Document, Outcome, SUBMISSIONS};
-use results::run_dir::{Hold, remove_tree, write_json};
+use results::outcome::{CLASS_FILE, CommandOutcome, ResultDocument, SUBMISSIONS_DIR};
+use results::run_dir::{DirLock, remove_tree, write_json};
 use serde_json::json;
 use workloads::suite::Suite;
 
-use super::Failure;
+use super::CliError;
 use super::args::GradeArgs;
-use super::interrupt::Interrupts;
+use super::interrupt::InterruptListener;
 use super::output::Output;
-use super::progress::Tally;
-use super::store::directory;
-use super::suite::Subject;
+use super::progress::BatchProgress;
+use super::store::create_result_dir;
+use super::suite::GradeTarget;
 use super::worker::{GradeTask, Job, Task};
-use crate::batch::Pool;
-use crate::grade::ungraded;
+use crate::batch::WorkerPool;
+use crate::grade::placeholder_grade;
 use crate::supervisor::Program;
 
+/// Grades every submission in `submissions_dir` and writes the class report.
 pub(super) fn run(
     args: &GradeArgs,
-    all: &Path,
+    submissions_dir: &Path,
     suite: &Suite,
-    subject: &Subject,
+    subject: &GradeTarget,
     output: &Output,
-) -> Result<Exit, Failure> {
-    // Validates the suite first, so that its errors are not repeated in every row.
-    let mut request = Subject {
+) -> Result<Exit, CliError> {
+    // Validate the suite first, so that its errors are not repeated for every submission.
+    let mut request = GradeTarget {
         program: Some(Program::new("", &[])),
         dir: Some(".".into()),
         ..subject.clone()
     }
-    .request(suite.clone())?;
-    super::suite::apply(&args.strictness, &mut request)?;
+    .build_request(suite.clone())?;
+    super::suite::apply_strictness(&args.strictness, &mut request)?;
     let out = args.program.out.clone();
-    let entries = entries(all, out.as_deref().unwrap_or(Path::new(super::store::RUNS)))?;
+    let entries = list_submissions(
+        submissions_dir,
+        out.as_deref()
+            .unwrap_or(Path::new(super::store::DEFAULT_STORE_DIR)),
+    )?;
     let dir = out.map_or_else(
-        || directory(&format!("class-{}", suite.name), subject.seed),
+        || create_result_dir(&format!("class-{}", suite.name), subject.seed),
         Ok,
     )?;
-    let _hold = Hold::take(&dir)?;
-    let without_grade = |note: &str| ungraded(suite, Verdict::Unknown, "not-graded", note);
+    let _lock = DirLock::acquire(&dir)?;
+    let not_graded = |note: &str| placeholder_grade(suite, Verdict::Unknown, "not-graded", note);
     let submissions = entries.iter().map(|entry| Submission {
         name: entry
             .file_name()
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned(),
-        grade: without_grade("not run"),
+        grade: not_graded("not run"),
     });
     let mut class = ClassDocument {
         schema: ClassDocument::SCHEMA.to_owned(),
         suite: suite.name.clone(),
         submissions: submissions.collect(),
     };
-    let mut pool = prepare(&dir, &class, args.jobs)?;
-    let (mut tally, mut left) = (
-        Tally::new(output, "submissions", entries.len(), None),
+    let mut pool = prepare_pool(&dir, &class, args.jobs)?;
+    let (mut progress, mut remaining) = (
+        BatchProgress::new(output, "submissions", entries.len(), None),
         entries.iter().enumerate(),
     );
-    let signalled = super::runtime()?.block_on(async {
-        let mut interrupts = Interrupts::listen(args.program.limits.budget())?;
+    let signal_exit = super::build_runtime()?.block_on(async {
+        let mut interrupts = InterruptListener::install(args.program.limits.budget())?;
         loop {
-            while let Some((at, entry)) = pool.has_room().then(|| left.next()).flatten() {
-                let own = dir.join(SUBMISSIONS).join(&class.submissions[at].name);
-                if let Err(error) = pool.start(at, &job(args, subject, entry, own)) {
-                    class.submissions[at].grade = without_grade(&error.to_string());
+            while let Some((index, entry)) = pool.has_capacity().then(|| remaining.next()).flatten()
+            {
+                let output_dir = dir
+                    .join(SUBMISSIONS_DIR)
+                    .join(&class.submissions[index].name);
+                if let Err(error) = pool.spawn(index, &create_job(args, subject, entry, output_dir))
+                {
+                    class.submissions[index].grade = not_graded(&error.to_string());
                 }
             }
-            let Some((at, graded)) = interrupts.next_of(&mut pool).await else {
-                return Ok::<_, Failure>(interrupts.exit());
+            let Some((index, graded)) = interrupts.wait_for_job(&mut pool).await else {
+                return Ok::<_, CliError>(interrupts.exit_code());
             };
-            let Submission { name, grade } = &mut class.submissions[at];
-            *grade = graded.unwrap_or_else(|why| without_grade(&why));
-            tally.count(name, grade.verdict);
-            args.program.reports.event(
+            let Submission { name, grade } = &mut class.submissions[index];
+            *grade = graded.unwrap_or_else(|error| not_graded(&error));
+            progress.on_job_finished(name, grade.verdict);
+            args.program.reports.log_event(
                 "submission",
                 &json!({"name": name, "points": grade.points, "verdict": grade.verdict}),
             )?;
         }
     })?;
-    drop(tally);
-    write_json(&dir.join(CLASS), &class)?;
+    drop(progress);
+    write_json(&dir.join(CLASS_FILE), &class)?;
     let (table, exit) = (
         results::render::class_report(&class, output.style()),
         Exit::from_verdict(class.verdict()),
     );
-    args.program.reports.conclude(
-        &Outcome {
+    args.program.reports.print_and_publish(
+        &CommandOutcome {
             dir,
-            document: Document::Class(class),
+            document: ResultDocument::Class(class),
         },
         &table,
         args.program.format,
         output,
     )?;
-    Ok(signalled.unwrap_or(exit))
+    Ok(signal_exit.unwrap_or(exit))
 }
 
-/// The submissions by name. Hidden files are none, nor is the directory of the results.
-fn entries(all: &Path, results: &Path) -> Result<Vec<PathBuf>, Failure> {
-    let unreadable = |error| {
-        Failure::new(
+/// Returns the paths of the submissions in sorted order. Skips hidden files and any entry that
+/// contains the results directory.
+fn list_submissions(dir: &Path, results: &Path) -> Result<Vec<PathBuf>, CliError> {
+    let read_error = |error| {
+        CliError::new(
             Exit::NoInput,
-            format!("cannot read the --all directory {}: {error}", all.display()),
+            format!("cannot read the --all directory {}: {error}", dir.display()),
         )
     };
     let results = std::path::absolute(results)?;
-    let visible = all
+    let visible = dir
         .read_dir()
-        .map_err(unreadable)?
+        .map_err(read_error)?
         .flatten()
         .filter(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
     let mut entries: Vec<PathBuf> = visible.map(|entry| entry.path()).collect();
@@ -124,37 +134,38 @@ fn entries(all: &Path, results: &Path) -> Result<Vec<PathBuf>, Failure> {
     });
     entries.sort_unstable();
     match entries.is_empty() {
-        true => Err(Failure::new(
+        true => Err(CliError::new(
             Exit::NothingToRun,
-            format!("no submissions found in {}", all.display()),
+            format!("no submissions found in {}", dir.display()),
         )),
         false => Ok(entries),
     }
 }
 
-/// An empty directory for each submission. Only the results of an earlier class are replaced.
-fn prepare(
+/// Creates an empty output directory for each submission and returns the worker pool. Refuses to
+/// overwrite anything but the results of an earlier `grade --all`.
+fn prepare_pool(
     dir: &Path,
     class: &ClassDocument,
     jobs: Option<u16>,
-) -> Result<Pool<usize, GradeDocument>, Failure> {
-    if dir.join(SUBMISSIONS).exists() && !dir.join(CLASS).exists() {
+) -> Result<WorkerPool<usize, GradeDocument>, CliError> {
+    if dir.join(SUBMISSIONS_DIR).exists() && !dir.join(CLASS_FILE).exists() {
         let error = format!(
-            "{} already contains an unrelated `{SUBMISSIONS}` directory. Choose another --out.",
+            "{} already contains an unrelated `{SUBMISSIONS_DIR}` directory. Choose another --out.",
             dir.display()
         );
-        return Err(Failure::new(Exit::CannotCreate, error));
+        return Err(CliError::new(Exit::CannotCreate, error));
     }
-    write_json(&dir.join(CLASS), class)?;
-    let pool = Pool::new(&dir.join(SUBMISSIONS), jobs)?;
+    write_json(&dir.join(CLASS_FILE), class)?;
+    let pool = WorkerPool::new(&dir.join(SUBMISSIONS_DIR), jobs)?;
     for Submission { name, .. } in &class.submissions {
-        let own = dir.join(SUBMISSIONS).join(name);
-        remove_tree(&own).and_then(|()| std::fs::create_dir(&own))?;
+        let output_dir = dir.join(SUBMISSIONS_DIR).join(name);
+        remove_tree(&output_dir).and_then(|()| std::fs::create_dir(&output_dir))?;
     }
     Ok(pool)
 }
 
-fn job(args: &GradeArgs, subject: &Subject, submission: &Path, dir: PathBuf) -> Job {
+fn create_job(args: &GradeArgs, subject: &GradeTarget, submission: &Path, dir: PathBuf) -> Job {
     let task = GradeTask {
         suite: args.suite.clone(),
         items: args.item.clone(),
@@ -167,7 +178,7 @@ fn job(args: &GradeArgs, subject: &Subject, submission: &Path, dir: PathBuf) -> 
     Job {
         dir,
         seed: subject.seed,
-        given_seed: results::seed::given(),
+        given_seed: results::seed::cli_arg(),
         clock: subject.clock,
         limits: args.program.limits.clone(),
         task: Task::Grade(Box::new(task)),

@@ -1,55 +1,56 @@
-//! `splitbrain cluster`: a scenario with the programs of a directory.
+//! `splitbrain cluster`: runs a scenario against programs that communicate over TCP.
 
 use std::path::{Path, PathBuf};
 
-use results::outcome::Outcome;
+use results::outcome::CommandOutcome;
 use results::{Exit, VerdictDocument};
 use workloads::scenario::{BUILT_IN, Scenario, built_in};
-use workloads::workload_file::is_workload;
+use workloads::workload_file::is_workload_file;
 
 use super::args::ClusterArgs;
-use super::interrupt::Interrupts;
+use super::interrupt::InterruptListener;
 use super::output::Output;
 use super::progress::Progress;
-use super::store::RUNS;
-use super::test::draw_seed;
-use super::{Failure, workload};
-use crate::cluster::{ClusterError, ClusterRequest, points_of, run_cluster};
-use crate::run::{Place, program_words};
+use super::store::DEFAULT_STORE_DIR;
+use super::test::random_seed;
+use super::{CliError, workload};
+use crate::cluster::{ClusterError, ClusterRequest, cluster_score, run_cluster};
+use crate::run::{RunLocation, program_argv};
 use crate::supervisor::Program;
 
-pub(super) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, Failure> {
-    let mut scenario = load(&args.scenario, "")?;
+/// Runs `splitbrain cluster`.
+pub(super) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, CliError> {
+    let mut scenario = load_scenario(&args.scenario, "")?;
     let program = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
     if let Some(program) = &program {
-        run_instead(&mut scenario, program)?;
+        override_background_program(&mut scenario, program)?;
     }
-    let is_needed = program.is_none() || scenario.has_foreground();
-    let here = || is_needed.then(|| PathBuf::from("."));
-    let dir = args.dir.clone().or_else(here);
+    let needs_dir = program.is_none() || scenario.has_foreground();
+    let default_dir = || needs_dir.then(|| PathBuf::from("."));
+    let dir = args.dir.clone().or_else(default_dir);
     if let Some(dir) = &dir {
-        check_dir(dir)?;
+        validate_dir(dir)?;
     }
     let request = ClusterRequest {
         scenario: &scenario,
         scenario_file: args.scenario.clone(),
         dir,
         program,
-        seed: args.seed.unwrap_or_else(draw_seed),
-        place: match &args.out {
-            Some(out) => Place::At(out.clone()),
-            None => Place::Below(PathBuf::from(RUNS)),
+        seed: args.seed.unwrap_or_else(random_seed),
+        location: match &args.out {
+            Some(out) => RunLocation::Exact(out.clone()),
+            None => RunLocation::UnderRoot(PathBuf::from(DEFAULT_STORE_DIR)),
         },
     };
-    let runtime = crate::cli::runtime()?;
+    let runtime = crate::cli::build_runtime()?;
     runtime.block_on(async {
-        let mut interrupts = Interrupts::listen(args.limits.budget())?;
+        let mut interrupts = InterruptListener::install(args.limits.budget())?;
         let progress = Progress::new(output, &scenario.name);
-        let verdict = run_cluster(&request, &mut interrupts.stops).await?;
+        let verdict = run_cluster(&request, &mut interrupts.cancellation).await?;
         drop(progress);
-        show(&verdict, args, output)?;
-        if let Some(signalled) = interrupts.exit() {
-            return Ok(signalled);
+        report_verdict(&verdict, args, output)?;
+        if let Some(signal_exit) = interrupts.exit_code() {
+            return Ok(signal_exit);
         }
         if verdict.error.is_some() && verdict.verdict != checker::Verdict::Invalid {
             return Ok(Exit::Io);
@@ -58,45 +59,62 @@ pub(super) fn run(args: &ClusterArgs, output: &Output) -> Result<Exit, Failure> 
     })
 }
 
-/// Runs the program in the place of everything in the background.
-pub(super) fn run_instead(scenario: &mut Scenario, program: &Program) -> Result<(), Failure> {
-    let found = program.anchored(&std::env::current_dir()?);
-    scenario.run_instead(&program_words(&found));
+/// Replaces the command of every background process in `scenario` with `program`.
+pub(super) fn override_background_program(
+    scenario: &mut Scenario,
+    program: &Program,
+) -> Result<(), CliError> {
+    let resolved = program.to_absolute(&std::env::current_dir()?);
+    scenario.override_command(&program_argv(&resolved));
     Ok(())
 }
 
-/// There has to be a directory of programs where one was named.
-pub(super) fn check_dir(dir: &Path) -> Result<(), Failure> {
+/// Returns an error if the `--dir` argument is not a directory.
+pub(super) fn validate_dir(dir: &Path) -> Result<(), CliError> {
     if dir.is_dir() {
         return Ok(());
     }
-    let what = format!("--dir {}: no such directory", dir.display());
-    Err(Failure::new(Exit::NoInput, what))
+    let message = format!("--dir {}: no such directory", dir.display());
+    Err(CliError::new(Exit::NoInput, message))
 }
 
-fn show(verdict: &VerdictDocument, args: &ClusterArgs, output: &Output) -> Result<(), Failure> {
-    let (points, of) = points_of(verdict);
-    let table = format!("{}Points:   {points} of {of}\n", output.report(verdict));
-    args.reports
-        .conclude(&Outcome::of_run(verdict), &table, args.format, output)
+fn report_verdict(
+    verdict: &VerdictDocument,
+    args: &ClusterArgs,
+    output: &Output,
+) -> Result<(), CliError> {
+    let (points, max_points) = cluster_score(verdict);
+    let table = format!(
+        "{}Points:   {points} of {max_points}\n",
+        output.render_run_report(verdict)
+    );
+    args.reports.print_and_publish(
+        &CommandOutcome::from_run(verdict),
+        &table,
+        args.format,
+        output,
+    )
 }
 
-/// A built-in scenario by its name, or a scenario file by its path, with more at its end. A
-/// workload file stands for three replicas that are tested by it.
-pub(super) fn load(name: &str, more: &str) -> Result<Scenario, Failure> {
+/// Loads a built-in scenario by name or a scenario file by path. `extra_toml` is appended to the
+/// text before parsing.
+///
+/// If the file is a workload file, returns a scenario that runs that workload against three
+/// replicas.
+pub(super) fn load_scenario(name: &str, extra_toml: &str) -> Result<Scenario, CliError> {
     let path = Path::new(name);
     let is_path = path.extension().is_some_and(|e| e == "toml") || name.contains('/');
     let text = match built_in(name).filter(|_| !is_path) {
         Some(scenario) => scenario.text.to_owned(),
         None if !is_path && !path.is_file() => {
             let known = BUILT_IN.iter().map(|scenario| scenario.name);
-            return Err(super::names::not_built_in(name, "scenario", known));
+            return Err(super::names::not_found_error(name, "scenario", known));
         }
         None => std::fs::read_to_string(path)
-            .map_err(|e| Failure::new(Exit::NoInput, format!("{}: {e}", path.display())))?,
+            .map_err(|e| CliError::new(Exit::NoInput, format!("{}: {e}", path.display())))?,
     };
     let text = match (built_in("quorum-kv-http"), path.file_name()) {
-        (Some(replicas), Some(file)) if is_workload(&text) => {
+        (Some(replicas), Some(file)) if is_workload_file(&text) => {
             workload::find(Path::new(""), name)?;
             let file = serde_json::to_string(&file.to_string_lossy())?;
             replicas.text.replace("\"quorum-kv\"", &file)
@@ -105,14 +123,14 @@ pub(super) fn load(name: &str, more: &str) -> Result<Scenario, Failure> {
     };
     let base = path.parent().unwrap_or(Path::new(""));
     let find = |name: &str| workload::find(base, name).map_err(|failure| failure.message);
-    Scenario::parse_with(&format!("{text}\n{more}"), &find)
-        .map_err(|errors| Failure::invalid_file("scenario", name, &errors))
+    Scenario::parse_with(&format!("{text}\n{extra_toml}"), &find)
+        .map_err(|errors| CliError::invalid_file("scenario", name, &errors))
 }
 
-impl From<ClusterError> for Failure {
+impl From<ClusterError> for CliError {
     fn from(error: ClusterError) -> Self {
         let exit = match &error {
-            ClusterError::Directory(error) => error.exit(),
+            ClusterError::Directory(error) => error.exit_code(),
             ClusterError::Copy { .. } => Exit::NoInput,
             ClusterError::Links(_) => Exit::Io,
         };

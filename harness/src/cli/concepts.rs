@@ -6,64 +6,66 @@ use workloads::options::Fault;
 
 use super::output::Output;
 
-fn levels() -> impl Iterator<Item = Level> {
+fn all_levels() -> impl Iterator<Item = Level> {
     let isolation = Isolation::ALL.iter().copied().map(Level::Isolation);
     Level::ALL.into_iter().chain(isolation)
 }
 
 /// Returns the names of all levels, models and faults, without aliases.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
-    let faults = Fault::ALL.iter().map(|fault| fault.word());
-    let models = ModelKind::ALL.map(ModelKind::word);
-    levels().map(Level::word).chain(models).chain(faults)
+    let faults = Fault::ALL.iter().map(|fault| fault.as_str());
+    let models = ModelKind::ALL.map(ModelKind::as_str);
+    all_levels().map(Level::as_str).chain(models).chain(faults)
 }
 
 /// Joins the names of levels with commas.
-pub(super) fn level_names(levels: impl Iterator<Item = Level>) -> String {
-    levels.map(Level::word).collect::<Vec<_>>().join(", ")
+pub(super) fn format_levels(levels: impl Iterator<Item = Level>) -> String {
+    levels.map(Level::as_str).collect::<Vec<_>>().join(", ")
 }
 
-/// Explains the level, model or fault with this name or alias.
+/// Returns the explanation of the level, model or fault with this name or alias, if there is one.
 pub(super) fn explain(name: &str, output: &Output) -> Option<String> {
     let page = |title: String, text: &str, facts: &[(&str, String)], command: String| {
         let facts = facts.iter().filter(|(_, fact)| !fact.is_empty());
-        let facts = facts.map(|(label, fact)| output.paragraph(&format!("{label}: {fact}")) + "\n");
-        let (text, facts) = (output.paragraph(text), facts.collect::<String>());
+        let facts = facts.map(|(label, fact)| output.wrap(&format!("{label}: {fact}")) + "\n");
+        let (text, facts) = (output.wrap(text), facts.collect::<String>());
         format!("{title}\n\n{text}\n{facts}Example:\n\n  splitbrain {command}\n")
     };
-    if let Some(level) = Level::of(name).or_else(|| Isolation::of(name).map(Level::Isolation)) {
+    if let Some(level) =
+        Level::from_name(name).or_else(|| Isolation::from_name(name).map(Level::Isolation))
+    {
         let (kind, model, aliases) = match level {
             Level::Isolation(level) => ("isolation", "list-append", level.aliases().join(", ")),
             _ => ("consistency", "kv", String::new()),
         };
-        let weaker = levels().filter(|other| *other != level && level.implies(*other));
-        let name = level.word();
+        let weaker = all_levels().filter(|other| *other != level && level.implies(*other));
+        let name = level.as_str();
         return Some(page(
             format!("{name} ({kind} level)"),
-            level_text(level),
-            &[("Also called", aliases), ("Implies", level_names(weaker))],
+            level_description(level),
+            &[("Also called", aliases), ("Implies", format_levels(weaker))],
             format!("check history.jsonl --model {model} --level {name}"),
         ));
     }
-    if let Some(model) = ModelKind::ALL.into_iter().find(|m| m.word() == name) {
-        let levels = level_names(Guarantee::levels(model).iter().copied());
+    if let Some(model) = ModelKind::ALL.into_iter().find(|m| m.as_str() == name) {
+        let levels = format_levels(Guarantee::supported_levels(model).iter().copied());
         return Some(page(
             format!("{name} (model)"),
-            model_text(model),
+            model_description(model),
             &[("Consistency levels", levels)],
             format!("check history.jsonl --model {name}"),
         ));
     }
-    let fault = Fault::ALL.iter().find(|fault| fault.word() == name)?;
+    let fault = Fault::ALL.iter().find(|fault| fault.as_str() == name)?;
     Some(page(
         format!("{name} (fault)"),
-        fault_text(*fault),
+        fault_description(*fault),
         &[],
         format!("test -w lin-kv --bin ./node.py --nemesis {name}"),
     ))
 }
 
-fn level_text(level: Level) -> &'static str {
+fn level_description(level: Level) -> &'static str {
     match level {
         Level::Linearizable => {
             "Every operation appears to take effect atomically at some point between its \
@@ -125,12 +127,12 @@ fn level_text(level: Level) -> &'static str {
             "Once writes stop, all replicas converge on the same value. Until then, reads may be \
              stale and may disagree with each other."
         }
-        Level::Isolation(level) => isolation_text(level),
+        Level::Isolation(level) => isolation_description(level),
     }
 }
 
 #[expect(clippy::too_many_lines, reason = "one paragraph per level")]
-fn isolation_text(level: Isolation) -> &'static str {
+fn isolation_description(level: Isolation) -> &'static str {
     match level {
         Isolation::ReadUncommitted => {
             "Prohibits dirty writes (G0): if two transactions write the same keys, their writes \
@@ -208,7 +210,7 @@ fn isolation_text(level: Isolation) -> &'static str {
 }
 
 #[expect(clippy::too_many_lines, reason = "one paragraph per model")]
-fn model_text(model: ModelKind) -> &'static str {
+fn model_description(model: ModelKind) -> &'static str {
     match model {
         ModelKind::Register => {
             "A register that holds one value. `write` replaces the value and `read` returns it. \
@@ -301,7 +303,7 @@ fn model_text(model: ModelKind) -> &'static str {
     }
 }
 
-fn fault_text(fault: Fault) -> &'static str {
+fn fault_description(fault: Fault) -> &'static str {
     match fault {
         Fault::Partition => {
             "Splits the network so that some nodes cannot reach others, then heals the partition. \

@@ -1,14 +1,14 @@
-//! `splitbrain doctor`: what this machine allows, tried rather than guessed.
+//! `splitbrain doctor`: probes which features work on this machine.
 
 use std::process::{Command, Stdio};
 
 use results::Exit;
 
-use super::Failure;
+use super::CliError;
 use super::output::Output;
-use crate::system::{self, Process};
+use crate::system::{self, ProcessInfo};
 
-/// Interpreters that student programs often need, and the package that has them.
+/// Language runtimes that node programs often need, as (command, Debian package).
 const INTERPRETERS: &[(&str, &str)] = &[
     ("python3", "python3"),
     ("node", "nodejs"),
@@ -16,83 +16,84 @@ const INTERPRETERS: &[(&str, &str)] = &[
     ("ruby", "ruby"),
 ];
 
-pub(super) fn run(output: &Output) -> Result<Exit, Failure> {
+/// Runs `splitbrain doctor`.
+pub(super) fn run(output: &Output) -> Result<Exit, CliError> {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let mut rows = vec![("cores".to_owned(), cores.to_string())];
-    rows.extend(time());
-    rows.extend(sandbox());
-    rows.extend(orphans());
-    rows.push(row("open files", &open_files()));
+    rows.extend(probe_virtual_time());
+    rows.extend(probe_sandbox());
+    rows.extend(probe_orphan_cleanup());
+    rows.push(row("open files", &probe_open_file_limit()));
     rows.extend(
         INTERPRETERS
             .iter()
-            .map(|(program, package)| interpreter(program, package)),
+            .map(|(program, package)| probe_interpreter(program, package)),
     );
-    output.print(&output.list(["feature", "status"], &rows))?;
+    output.print(&output.render_list(["feature", "status"], &rows))?;
     Ok(Exit::Valid)
 }
 
-fn row(what: &str, here: &str) -> (String, String) {
-    (what.to_owned(), here.to_owned())
+fn row(feature: &str, status: &str) -> (String, String) {
+    (feature.to_owned(), status.to_owned())
 }
 
-/// Which clock runs can have, and what keeps them from being exact.
-fn time() -> Vec<(String, String)> {
-    let abilities = match vtime::probe() {
-        Ok(abilities) => abilities,
-        Err(vtime::Error::Unavailable { what, hint }) => {
-            let means = "real time only. Runs take their full duration and are not deterministic, \
+/// Reports whether virtual time is available, and any remaining sources of nondeterminism.
+fn probe_virtual_time() -> Vec<(String, String)> {
+    let capabilities = match vtime::probe() {
+        Ok(capabilities) => capabilities,
+        Err(vtime::Error::Unavailable { reason: what, hint }) => {
+            let message = "real time only. Runs take their full duration and are not deterministic, \
                          so replay and shrink are unreliable. --nemesis skew is unavailable.";
-            return vec![row("time", means), row("", &what), row("", &hint)];
+            return vec![row("time", message), row("", &what), row("", &hint)];
         }
         Err(error) => return vec![row("time", &format!("real time only: {error}"))],
     };
-    let exact = abilities.fixed_addresses && abilities.hides_time_stamp;
-    let level = if exact {
+    let is_deterministic = capabilities.can_disable_aslr && capabilities.can_trap_tsc;
+    let status = if is_deterministic {
         "virtual time with exact replay"
     } else {
         "virtual time, but replay may not be exact"
     };
-    let mut rows = vec![row("time", level)];
-    if !abilities.fixed_addresses {
+    let mut rows = vec![row("time", status)];
+    if !capabilities.can_disable_aslr {
         rows.push(row(
             "",
             "Programs that depend on memory addresses (common in Node.js and Ruby) are not \
              deterministic. In Docker, add --security-opt seccomp=unconfined.",
         ));
     }
-    if !abilities.hides_time_stamp {
+    if !capabilities.can_trap_tsc {
         rows.push(row(
             "",
             "Programs that read the CPU timestamp counter (common in Go) are not deterministic.",
         ));
     }
-    if !abilities.hides_random_numbers {
+    if !capabilities.can_hide_hardware_rng {
         rows.push(row(
             "",
             "Programs that use RDRAND (such as C++ std::random_device) are not deterministic, \
              because Splitbrain cannot disable RDRAND on this CPU.",
         ));
     }
-    if !abilities.looks_from_outside {
+    if !capabilities.has_pidfd_getfd {
         rows.push(row("", "Runs are slower because pidfd_getfd is blocked."));
     }
     rows
 }
 
-/// How far programs can be confined, and how to get what is missing.
-fn sandbox() -> Vec<(String, String)> {
+/// Reports the sandbox level, with advice on enabling each missing layer.
+fn probe_sandbox() -> Vec<(String, String)> {
     let layers = sandbox::Layers::probe();
     let level = row(
         "sandbox",
-        &crate::confine::described(layers, false).to_string(),
+        &crate::confine::describe_layers(layers, false).to_string(),
     );
-    if !sandbox::EXISTS {
-        let means = "This system has no sandbox. Programs run with your permissions and without \
+    if !sandbox::IS_SUPPORTED {
+        let message = "This system has no sandbox. Programs run with your permissions and without \
                      memory, process or file limits. Use a Linux container to run untrusted code.";
-        return vec![level, row("", means)];
+        return vec![level, row("", message)];
     }
-    let is_open = |what| layers.open().contains(&what);
+    let is_unrestricted = |resource| layers.gaps().contains(&resource);
     let advice = [
         (
             !layers.namespaces,
@@ -102,16 +103,16 @@ fn sandbox() -> Vec<(String, String)> {
              `sysctl kernel.apparmor_restrict_unprivileged_userns=0`.",
         ),
         (
-            is_open("files"),
+            is_unrestricted("files"),
             "File access is not restricted. File restrictions require Linux 6.2 or later with \
              Landlock enabled in the lsm= kernel parameter.",
         ),
         (
-            is_open("signals"),
+            is_unrestricted("signals"),
             "Programs can kill other processes. Landlock prevents this on Linux 6.12 or later.",
         ),
         (
-            is_open("process-count"),
+            is_unrestricted("process-count"),
             "The process limit does not apply to root. Run as another user.",
         ),
         (
@@ -119,35 +120,38 @@ fn sandbox() -> Vec<(String, String)> {
             "seccomp is unavailable, so sockets and keyrings are not restricted.",
         ),
     ];
-    let lacking = advice
+    let warnings = advice
         .into_iter()
-        .filter(|(is_so, _)| *is_so)
-        .map(|(_, what)| row("", what));
-    [level].into_iter().chain(lacking).collect()
+        .filter(|(applies, _)| *applies)
+        .map(|(_, message)| row("", message));
+    [level].into_iter().chain(warnings).collect()
 }
 
-/// Whether processes that leave their group can still be found and killed.
-fn orphans() -> Vec<(String, String)> {
-    let found = match (
-        system::adopt_orphans(),
-        Process::read(nix::unistd::getpid()),
+/// Reports whether processes that leave their process group can still be found and killed.
+fn probe_orphan_cleanup() -> Vec<(String, String)> {
+    let status = match (
+        system::set_child_subreaper(),
+        ProcessInfo::read(nix::unistd::getpid()),
     ) {
         (Err(error), _) => &format!("detached child processes may outlive a run: {error}"),
         (_, None) => "child processes may outlive a run: cannot list processes (/proc, ps)",
         _ if system::IS_LINUX => "child processes are cleaned up, including detached ones",
         _ => "child processes are cleaned up (detached ones only if ps shows their environment)",
     };
-    let lacking = [
+    let warnings = [
         "If Splitbrain is killed with SIGKILL, nodes keep running until they read EOF on stdin.",
         "--cpu-limit does not count child processes that have already exited.",
     ];
-    let lacking = lacking.into_iter().filter(|_| !system::IS_LINUX);
-    let lacking = lacking.map(|what| row("", what));
-    [row("orphans", found)].into_iter().chain(lacking).collect()
+    let warnings = warnings.into_iter().filter(|_| !system::IS_LINUX);
+    let warnings = warnings.map(|message| row("", message));
+    [row("orphans", status)]
+        .into_iter()
+        .chain(warnings)
+        .collect()
 }
 
-/// Every node needs three pipes.
-fn open_files() -> String {
+/// Reports the open file limit and estimates how many nodes it allows. Each node needs three pipes.
+fn probe_open_file_limit() -> String {
     use nix::sys::resource::{Resource, getrlimit};
     match getrlimit(Resource::RLIMIT_NOFILE) {
         Ok((soft, _)) => format!(
@@ -158,7 +162,7 @@ fn open_files() -> String {
     }
 }
 
-fn interpreter(program: &str, package: &str) -> (String, String) {
+fn probe_interpreter(program: &str, package: &str) -> (String, String) {
     let version = Command::new(program)
         .arg(if program == "go" {
             "version"

@@ -1,46 +1,47 @@
-//! `splitbrain grade`: a whole suite against one program, with points.
+//! `splitbrain grade`: runs a suite against a program and scores it.
 
 use std::path::Path;
 
 use checker::Verdict;
 use results::document::{GradeDocument, ItemResult};
-use results::outcome::{Document, Outcome};
-use results::run_dir::Hold;
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::run_dir::DirLock;
 use results::{Exit, RunDir};
 use serde_json::json;
 use workloads::Event;
 use workloads::suite::Item;
 
-use super::Failure;
+use super::CliError;
 use super::args::GradeArgs;
-use super::interrupt::Interrupts;
+use super::interrupt::InterruptListener;
 use super::output::Output;
 use super::progress::Progress;
 use super::report_flags::ReportFlags;
-use super::store::{RUNS, directory};
-use super::suite::{self, Subject};
-use super::test::{draw_seed, program};
-use crate::grade::{GradeWatcher, exit_of, grade, telling_run, ungraded};
+use super::store::{DEFAULT_STORE_DIR, create_result_dir};
+use super::suite::{self, GradeTarget};
+use super::test::{program_from_args, random_seed};
+use crate::grade::{GradeObserver, exit_code, grade, most_relevant_run, placeholder_grade};
 use crate::run::grade_command;
 
-pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
-    let suite = suite::chosen(suite::load(&args.suite)?, &args.item)?;
-    let seed = args.program.seed.unwrap_or_else(draw_seed);
-    let subject = Subject {
-        program: program(&args.program),
+/// Runs `splitbrain grade`.
+pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, CliError> {
+    let suite = suite::select_items(suite::load(&args.suite)?, &args.item)?;
+    let seed = args.program.seed.unwrap_or_else(random_seed);
+    let subject = GradeTarget {
+        program: program_from_args(&args.program),
         dir: args.dir.clone(),
         seed,
-        clock: args.program.time.clock(),
+        clock: args.program.time.to_clock(),
         verify: args.program.verify,
     };
     if let Some(all) = &args.all {
         return super::class::run(args, all, &suite, &subject, output);
     }
-    let mut request = subject.request(suite.clone())?;
-    suite::apply(&args.strictness, &mut request)?;
+    let mut request = subject.build_request(suite.clone())?;
+    suite::apply_strictness(&args.strictness, &mut request)?;
     request.replay = grade_command(
         request.program.as_ref(),
-        request.programs.as_deref(),
+        request.programs_dir.as_deref(),
         seed,
         &args.suite,
         &args.item,
@@ -48,85 +49,93 @@ pub(super) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, Failure> {
     );
     request.dir = match &args.program.out {
         Some(out) => out.clone(),
-        None => directory(&format!("grade-{}", suite.name), seed)?,
+        None => create_result_dir(&format!("grade-{}", suite.name), seed)?,
     };
-    let _hold = Hold::take(&request.dir)?;
-    let (reports, so_far) = (
+    let _lock = DirLock::acquire(&request.dir)?;
+    let (reports, partial_grade) = (
         &args.program.reports,
-        ungraded(&suite, Verdict::Unknown, "", "not run"),
+        placeholder_grade(&suite, Verdict::Unknown, "", "not run"),
     );
-    reports.write_early(&so_far)?;
-    super::runtime()?.block_on(async {
-        let mut interrupts = Interrupts::listen(args.program.limits.budget())?;
-        let mut watcher = Watcher::new(output);
-        watcher.early = Some((reports, so_far));
-        let document = grade(&request, &mut watcher, &mut interrupts.stops).await;
+    reports.write_partial_grade(&partial_grade)?;
+    super::build_runtime()?.block_on(async {
+        let mut interrupts = InterruptListener::install(args.program.limits.budget())?;
+        let mut watcher = ProgressReporter::new(output);
+        watcher.partial = Some((reports, partial_grade));
+        let document = grade(&request, &mut watcher, &mut interrupts.cancellation).await;
         drop(watcher);
-        // They are about the points.
+        // The notes explain the scoring, so omit them if the program failed to start.
         if let Some(notes) = suite.notes.as_ref().filter(|_| document.start.is_none()) {
-            output.say(&format!("{}\n", notes.trim()));
+            output.info(&format!("{}\n", notes.trim()));
         }
-        if let Some(run) = telling_run(&document).filter(|_| args.program.out.is_none()) {
-            RunDir::point_latest(Path::new(RUNS), Path::new(&run.run_dir));
+        if let Some(run) = most_relevant_run(&document).filter(|_| args.program.out.is_none()) {
+            RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
         }
-        let (table, exit) = (output.grade(&document, args.full), exit_of(&document));
-        let outcome = Outcome {
+        let (table, exit) = (
+            output.render_grade_report(&document, args.full),
+            exit_code(&document),
+        );
+        let outcome = CommandOutcome {
             dir: request.dir,
-            document: Document::Grade(document),
+            document: ResultDocument::Grade(document),
         };
-        reports.conclude(&outcome, &table, args.program.format, output)?;
-        Ok(interrupts.exit().unwrap_or(exit))
+        reports.print_and_publish(&outcome, &table, args.program.format, output)?;
+        Ok(interrupts.exit_code().unwrap_or(exit))
     })
 }
 
-/// Shows what is under way.
-pub(super) struct Watcher<'a> {
+/// An observer that shows grading progress and writes partial results after each item.
+pub(super) struct ProgressReporter<'a> {
     output: &'a Output,
     progress: Option<Progress>,
-    /// Where results go as they come, and the grade so far.
-    early: Option<(&'a ReportFlags, GradeDocument)>,
+    /// The report flags and the partial grade, if results are written after each item.
+    partial: Option<(&'a ReportFlags, GradeDocument)>,
 }
 
-impl<'a> Watcher<'a> {
+impl<'a> ProgressReporter<'a> {
+    /// Creates a reporter that only shows progress.
     pub(super) fn new(output: &'a Output) -> Self {
         Self {
             output,
             progress: None,
-            early: None,
+            partial: None,
         }
     }
 }
 
-impl GradeWatcher for Watcher<'_> {
-    fn begins(&mut self, item: &Item) {
+impl GradeObserver for ProgressReporter<'_> {
+    fn on_item_start(&mut self, item: &Item) {
         self.progress = Some(Progress::new(self.output, &item.id));
     }
 
-    fn event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event) {
         if let Some(progress) = &mut self.progress {
-            progress.take(event);
+            progress.on_event(event);
         }
     }
 
-    fn ends(&mut self, result: &ItemResult) {
-        if let Some((reports, so_far)) = &mut self.early {
-            let items = so_far
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        if let Some((reports, partial_grade)) = &mut self.partial {
+            let items = partial_grade
                 .items
                 .iter()
                 .map(|item| if item.id == result.id { result } else { item });
-            *so_far =
-                GradeDocument::new(&so_far.suite, &so_far.title, &[], items.cloned().collect());
+            *partial_grade = GradeDocument::new(
+                &partial_grade.suite,
+                &partial_grade.title,
+                &[],
+                items.cloned().collect(),
+            );
             let event =
                 json!({"name": result.id, "points": result.points, "verdict": result.verdict});
-            // A write error is reported by the final write of the same file.
+            // Ignore write errors here. The final write to the same file reports them.
             let _ = reports
-                .write_early(so_far)
-                .and(reports.event("item", &event));
+                .write_partial_grade(partial_grade)
+                .and(reports.log_event("item", &event));
         }
         self.progress = None;
         if self.output.verbose {
             self.output
-                .say(&format!("{}: {}", result.id, result.verdict.label()));
+                .info(&format!("{}: {}", result.id, result.verdict.label()));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Ctrl-C (SIGINT), SIGTERM and SIGHUP stop a run early; what it has recorded until then is kept
-//! and checked.
+//! Signal handling. SIGINT (Ctrl-C), SIGTERM and SIGHUP stop a run early. The history recorded up
+//! to that point is saved and checked.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -9,19 +9,19 @@ use serde::de::DeserializeOwned;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
-use crate::batch::Pool;
-use crate::stop::{Budget, Stops};
+use crate::batch::WorkerPool;
+use crate::stop::{Cancellation, RunLimits};
 
-/// Listens for signals while a command runs.
-pub(crate) struct Interrupts {
+/// A listener that turns termination signals into cancellation requests.
+pub(crate) struct InterruptListener {
     received: Arc<AtomicU8>,
-    /// Gives the reason to stop, once, and when a limit is met.
-    pub(super) stops: Stops,
+    /// Yields the reason to stop when a signal arrives or a limit is reached.
+    pub(super) cancellation: Cancellation,
 }
 
-impl Interrupts {
-    /// Begins to listen; call it inside the runtime.
-    pub(super) fn listen(budget: Budget) -> std::io::Result<Self> {
+impl InterruptListener {
+    /// Installs the signal handlers. Must be called from within a Tokio runtime.
+    pub(super) fn install(budget: RunLimits) -> std::io::Result<Self> {
         let received = Arc::new(AtomicU8::new(Exit::Valid.code()));
         let (sender, requests) = mpsc::channel(2);
         let kinds = [
@@ -42,8 +42,8 @@ impl Interrupts {
             ),
         ];
         for (kind, exit, reason) in kinds {
-            // What was inherited as ignored, as under `nohup`, stays so.
-            if crate::system::ignores(kind.as_raw_value()) {
+            // Keep ignoring signals that were ignored at startup, such as SIGHUP under `nohup`.
+            if crate::system::is_signal_ignored(kind.as_raw_value()) {
                 continue;
             }
             let mut signals = signal(kind)?;
@@ -51,31 +51,36 @@ impl Interrupts {
             tokio::spawn(async move {
                 while signals.recv().await.is_some() {
                     received.store(exit.code(), Ordering::Relaxed);
-                    // Asking once is enough; further signals change only the exit code.
+                    // One request is enough, so ignore a full channel. Later signals only change
+                    // the exit code.
                     let _ = sender.try_send(Arc::from(reason));
                 }
             });
         }
-        let stops = Stops::new(requests, budget);
-        Ok(Self { received, stops })
+        let cancellation = Cancellation::new(requests, budget);
+        Ok(Self {
+            received,
+            cancellation,
+        })
     }
 
-    /// The next job of a pool that ends. A signal stops all of them.
-    pub(super) async fn next_of<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
+    /// Waits for the next job in `pool` to finish, and stops all workers if a signal arrives in the
+    /// meantime. Returns `None` if no job is running.
+    pub(super) async fn wait_for_job<T: Send + 'static, R: DeserializeOwned + Send + 'static>(
         &mut self,
-        pool: &mut Pool<T, R>,
+        pool: &mut WorkerPool<T, R>,
     ) -> Option<(T, Result<R, String>)> {
         loop {
             tokio::select! {
                 biased;
-                _ = self.stops.next() => pool.stop(),
-                ended = pool.next() => return ended,
+                _ = self.cancellation.cancelled() => pool.shutdown(),
+                finished = pool.join_next() => return finished,
             }
         }
     }
 
-    /// The exit code that a signal demands, if there was one.
-    pub(super) fn exit(&self) -> Option<Exit> {
+    /// Returns the exit code for the last signal received, if any.
+    pub(super) fn exit_code(&self) -> Option<Exit> {
         let code = self.received.load(Ordering::Relaxed);
         [Exit::Interrupted, Exit::Terminated]
             .into_iter()

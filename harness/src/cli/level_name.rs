@@ -1,4 +1,4 @@
-//! The levels of `check`, as values of its flag.
+//! Parses the `--level` flag of `splitbrain check`.
 
 use std::sync::LazyLock;
 
@@ -6,7 +6,7 @@ use checker::{Isolation, Level};
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
-/// A level, as a value of the flag.
+/// A wrapper that implements clap's `ValueEnum` for consistency levels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LevelName(pub(crate) Level);
 
@@ -25,7 +25,7 @@ impl ValueEnum for LevelName {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        let value = PossibleValue::new(self.0.word());
+        let value = PossibleValue::new(self.0.as_str());
         Some(match self.0 {
             Level::Isolation(level) => value.aliases(level.aliases()),
             _ => value,

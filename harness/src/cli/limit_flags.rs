@@ -1,13 +1,13 @@
-//! The flags for limits of time and for the sandbox, on every command that runs programs.
+//! The time limit and sandbox flags, shared by all commands that run programs.
 
 use clap::Args;
 
-use super::Failure;
+use super::CliError;
 use crate::confine::SandboxFlags;
-use crate::stop::Budget;
+use crate::stop::RunLimits;
 
-/// How long a run may take. One that meets a limit is unknown, or invalid if that is certain by
-/// then.
+/// Time limits and sandbox options. A run that reaches a limit has an unknown verdict, unless a
+/// violation has already been established.
 #[derive(Debug, Args, Clone, serde::Serialize, serde::Deserialize)]
 pub(crate) struct LimitFlags {
     /// Stop a run after S seconds of real time [default: 300 plus twice the run's time limit]
@@ -26,16 +26,18 @@ pub(crate) struct LimitFlags {
 }
 
 impl LimitFlags {
-    /// From now on programs start in the sandbox that was asked for, which hides these directories.
-    pub(super) fn confine(&self, hidden: &[std::path::PathBuf]) -> Result<(), Failure> {
+    /// Configures the sandbox for all programs started after this call, and raises the open file
+    /// limit. The sandbox hides the `hidden` directories from the programs.
+    pub(super) fn init_sandbox(&self, hidden: &[std::path::PathBuf]) -> Result<(), CliError> {
         crate::system::raise_open_file_limit();
         self.sandbox
             .apply(hidden)
-            .map_err(|why| Failure::new(results::Exit::Config, why))
+            .map_err(|message| CliError::new(results::Exit::Config, message))
     }
 
-    pub(super) fn budget(&self) -> Budget {
-        Budget {
+    /// Returns the wall-clock and CPU time limits.
+    pub(super) fn budget(&self) -> RunLimits {
+        RunLimits {
             wall_limit_s: self.wall_limit,
             cpu_limit_s: self.cpu_limit,
             has_looped: false,

@@ -7,9 +7,10 @@ use clap_complete::Shell;
 use results::Exit;
 
 use super::args::Cli;
-use super::{Failure, help};
+use super::{CliError, help};
 
-pub(super) fn completions(shell: Shell) -> Result<Exit, Failure> {
+/// Prints the completion script for `shell` to stdout.
+pub(super) fn print_completions(shell: Shell) -> Result<Exit, CliError> {
     clap_complete::generate(
         shell,
         &mut Cli::command(),
@@ -19,10 +20,10 @@ pub(super) fn completions(shell: Shell) -> Result<Exit, Failure> {
     Ok(Exit::Valid)
 }
 
-/// The manual: the program's page, then a page for each command.
-pub(super) fn man() -> Result<Exit, Failure> {
+/// Prints the man page of `splitbrain` to stdout, followed by a page for each subcommand.
+pub(super) fn print_man_pages() -> Result<Exit, CliError> {
     let mut stdout = std::io::stdout().lock();
-    let mut root = help::command(help::Layout::Manual);
+    let mut root = help::build_command(help::Layout::Manual);
     root.build();
     let commands = root.get_subcommands().filter(|sub| !sub.is_hide_set());
     for command in std::iter::once(&root).chain(commands.filter(|sub| sub.get_name() != "help")) {

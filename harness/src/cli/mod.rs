@@ -1,6 +1,7 @@
-//! The command line: what is asked for, and where the answers go.
+//! The command-line interface.
 //!
-//! Results go to stdout, everything else to stderr. One file a command; `args` declares them all.
+//! Results go to stdout, and everything else goes to stderr. Each subcommand has its own module,
+//! and `args` declares the full set of subcommands.
 
 mod again;
 mod args;
@@ -48,14 +49,14 @@ use workloads::toml_file::FileErrors;
 
 use args::{Cli, Command};
 
-/// A command that could not do its job: what to say, and the exit code.
+/// An error that ends a command, with the message to print and the exit code.
 #[derive(Debug)]
-pub(crate) struct Failure {
+pub(crate) struct CliError {
     exit: Exit,
     message: String,
 }
 
-impl Failure {
+impl CliError {
     fn new(exit: Exit, message: impl Into<String>) -> Self {
         Self {
             exit,
@@ -63,8 +64,8 @@ impl Failure {
         }
     }
 
-    /// With a further line.
-    fn and(self, line: &str) -> Self {
+    /// Appends a line to the message.
+    fn with_hint(self, line: &str) -> Self {
         Self::new(self.exit, format!("{}\n{line}", self.message))
     }
 
@@ -72,58 +73,61 @@ impl Failure {
         Self::new(Exit::Usage, message)
     }
 
-    /// A workload, suite, scenario or campaign file that failed validation.
+    /// Creates the error for a workload, suite, scenario or campaign file that failed validation.
     fn invalid_file(kind: &str, name: &str, errors: &FileErrors) -> Self {
         let message = format!("invalid {kind} file {name}:\n\n{errors}");
         Self::new(Exit::Config, message)
     }
 }
 
-impl From<SerializeError> for Failure {
+impl From<SerializeError> for CliError {
     fn from(error: SerializeError) -> Self {
         Self::new(Exit::Internal, error.to_string())
     }
 }
 
-/// A document that cannot be written is our fault.
-impl From<serde_json::Error> for Failure {
+/// Treats a JSON serialization failure as an internal error.
+impl From<serde_json::Error> for CliError {
     fn from(error: serde_json::Error) -> Self {
         Self::new(Exit::Internal, error.to_string())
     }
 }
 
-impl From<std::io::Error> for Failure {
+impl From<std::io::Error> for CliError {
     fn from(error: std::io::Error) -> Self {
         Self::new(Exit::Io, error.to_string())
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "dates in names and reports")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "directory names and reports include the date"
+)]
 fn now() -> jiff::Zoned {
     jiff::Zoned::now()
 }
 
-/// The runtime of a command that starts processes.
-fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+/// Builds the single-threaded Tokio runtime for commands that spawn processes.
+fn build_runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
 }
 
-/// Runs the program with the arguments of this process.
+/// Parses the command line, runs the subcommand and returns its exit code.
 #[must_use]
 pub fn main() -> ExitCode {
-    // Usage errors end here with code 2, help and version with 0.
+    // Exits with code 2 on a usage error, and with code 0 after printing help or the version.
     let matches = help::get_matches();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    remember_seed(&matches);
+    record_seed_notation(&matches);
     cli.color.apply();
     let exit = match run(&cli) {
         Ok(exit) => exit,
-        Err(Failure { exit, message }) => {
+        Err(CliError { exit, message }) => {
             anstream::eprintln!(
                 "splitbrain: {}",
-                results::render::without_commands(&message)
+                results::render::escape_workflow_commands(&message)
             );
             exit
         }
@@ -132,16 +136,16 @@ pub fn main() -> ExitCode {
 }
 
 /// Records how `--seed` was written, so that output uses the same notation.
-fn remember_seed(matches: &ArgMatches) {
+fn record_seed_notation(matches: &ArgMatches) {
     let command = matches.subcommand().map(|(_, command)| command);
     let values = command.and_then(|command| command.try_get_raw("seed").ok().flatten());
     if let Some(text) = values.and_then(|mut values| values.next_back()) {
-        results::seed::set_given(&text.to_string_lossy());
+        results::seed::set_cli_arg(&text.to_string_lossy());
     }
 }
 
 /// Sets up the sandbox, if the command runs programs.
-fn confine(command: &Command, output: &output::Output) -> Result<(), Failure> {
+fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), CliError> {
     let (limits, out) = match command {
         Command::Test(args) => (&args.program.limits, &args.program.out),
         Command::Grade(args) => (&args.program.limits, &args.program.out),
@@ -152,19 +156,23 @@ fn confine(command: &Command, output: &output::Output) -> Result<(), Failure> {
         Command::Campaign(args) => (&args.limits, &args.out),
         _ => return Ok(()),
     };
-    limits.confine(out.as_slice())?;
-    // Their tables are about many runs, perhaps of several machines.
+    limits.init_sandbox(out.as_slice())?;
+    // These reports cover many runs, possibly from several machines, so print the sandbox status
+    // here.
     if matches!(command, Command::Campaign(_))
         || matches!(command, Command::Grade(args) if args.all.is_some())
     {
-        output.say(&format!("Sandbox: {}", crate::confine::confinement(false)));
+        output.info(&format!(
+            "Sandbox: {}",
+            crate::confine::current_confinement(false)
+        ));
     }
     Ok(())
 }
 
-fn run(cli: &Cli) -> Result<Exit, Failure> {
-    let output = output::Output::of(cli);
-    confine(&cli.command, &output)?;
+fn run(cli: &Cli) -> Result<Exit, CliError> {
+    let output = output::Output::from_cli(cli);
+    init_sandbox(&cli.command, &output)?;
     match &cli.command {
         Command::Test(args) => test::run(args, &output),
         Command::Grade(args) => grade::run(args, &output),
@@ -190,7 +198,7 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         } => new::run(language, workload, dir.as_deref(), &output),
         Command::Doctor => doctor::run(&output),
         Command::Schema { name } => schema::run(*name, &output),
-        Command::Completions { shell } => manual::completions(*shell),
-        Command::Man => manual::man(),
+        Command::Completions { shell } => manual::print_completions(*shell),
+        Command::Man => manual::print_man_pages(),
     }
 }

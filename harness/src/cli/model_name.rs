@@ -1,10 +1,10 @@
-//! The models of `check`, as values of its flag.
+//! The model names that `splitbrain check` accepts on the command line.
 
 use checker::judge::ModelKind;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
-/// A model that the checker knows by name.
+/// A built-in model of the checker, wrapped so that clap can parse it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ModelName(pub(crate) ModelKind);
 
@@ -12,10 +12,10 @@ const COUNT: usize = ModelKind::ALL.len();
 
 static ALL: [ModelName; COUNT] = {
     let mut all = [ModelName(ModelKind::Register); COUNT];
-    let mut at = 0;
-    while at < COUNT {
-        all[at] = ModelName(ModelKind::ALL[at]);
-        at += 1;
+    let mut index = 0;
+    while index < COUNT {
+        all[index] = ModelName(ModelKind::ALL[index]);
+        index += 1;
     }
     all
 };
@@ -26,6 +26,6 @@ impl ValueEnum for ModelName {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.0.word()).help(self.0.meaning()))
+        Some(PossibleValue::new(self.0.as_str()).help(self.0.description()))
     }
 }

@@ -1,13 +1,14 @@
-//! Built-in names that are shared by workloads, suites and scenarios, or easily confused.
+//! Resolves the names of built-in workloads, suites and scenarios, and reports when one kind is
+//! mistaken for another.
 
-use workloads::options::unknown;
+use workloads::options::unknown_name_message;
 use workloads::{scenario, suite, workload_names};
 
-use super::Failure;
+use super::CliError;
 
 /// Maps the name of a suite to its workload where the two differ (`counter` to `g-counter`).
 /// Returns any other name unchanged.
-pub(super) fn workload(name: &str) -> &str {
+pub(super) fn resolve_workload(name: &str) -> &str {
     let aliases = suite::built_in(name).map_or(&[][..], |suite| suite.aliases);
     let mut candidates = std::iter::once(name).chain(aliases.iter().copied());
     let found = candidates.find(|candidate| workload_names().any(|known| known == *candidate));
@@ -16,7 +17,7 @@ pub(super) fn workload(name: &str) -> &str {
 
 /// Returns the kind of a built-in name, and the command that runs it.
 pub(super) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
-    let (kind, command) = if workload_names().any(|known| known == workload(name)) {
+    let (kind, command) = if workload_names().any(|known| known == resolve_workload(name)) {
         ("workload", "test -w")
     } else if suite::built_in(name).is_some() {
         ("suite", "grade")
@@ -27,22 +28,22 @@ pub(super) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
 }
 
 /// Returns an error that names the correct command, if `name` is not of the `expected` kind.
-pub(super) fn wrong_kind(name: &str, expected: &str) -> Option<Failure> {
+pub(super) fn wrong_kind_error(name: &str, expected: &str) -> Option<CliError> {
     let (kind, command) = kind_and_command(name).filter(|(kind, _)| *kind != expected)?;
-    Some(Failure::usage(format!(
+    Some(CliError::usage(format!(
         "`{name}` is a {kind}, not a {expected}. Run it with `{command}`."
     )))
 }
 
 /// Returns the error for a suite or scenario that is neither built in nor a file.
-pub(super) fn not_built_in<'a>(
+pub(super) fn not_found_error<'a>(
     name: &str,
     kind: &str,
     known: impl Iterator<Item = &'a str>,
-) -> Failure {
-    wrong_kind(name, kind).unwrap_or_else(|| {
+) -> CliError {
+    wrong_kind_error(name, kind).unwrap_or_else(|| {
         let hint = format!("To use a {kind} file, specify its path: ./{name}.toml");
-        Failure::usage(unknown(kind, name, known)).and(&hint)
+        CliError::usage(unknown_name_message(kind, name, known)).with_hint(&hint)
     })
 }
 
@@ -53,9 +54,9 @@ mod tests {
 
     /// Catches a new suite that is named differently from its only workload, without an alias.
     #[test]
-    fn a_suite_of_one_workload_is_interchangeable_with_it() {
+    fn single_workload_suites_resolve_to_their_workload() {
         for built_in in suite::BUILT_IN {
-            let items = built_in.suite().expect("a valid suite").items;
+            let items = built_in.parse().expect("a valid suite").items;
             let mut used: Vec<_> = items
                 .iter()
                 .filter_map(|item| match &item.kind {
@@ -64,9 +65,9 @@ mod tests {
                 })
                 .collect();
             used.dedup();
-            // This one is a part of a course, and shares its workload with other suites.
+            // `gossip-glomers-txn` is part of a course and shares its workload with other suites.
             if let ([only], false) = (&used[..], built_in.name == "gossip-glomers-txn") {
-                assert_eq!(workload(built_in.name), *only);
+                assert_eq!(resolve_workload(built_in.name), *only);
                 assert_eq!(suite::built_in(only).map(|s| s.name), Some(built_in.name));
             }
         }

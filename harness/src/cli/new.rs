@@ -1,49 +1,54 @@
-//! `splitbrain new`: a starter node.
+//! `splitbrain new`: generates a starter node.
 
 use std::path::Path;
 
-use nodes::starters::{self, Task};
+use nodes::starters::{self, WorkloadDocs};
 use results::Exit;
-use workloads::options::unknown;
+use workloads::options::unknown_name_message;
 
-use super::Failure;
+use super::CliError;
 use super::output::Output;
 use super::workload;
 
+/// Runs `splitbrain new`. Writes the starter files and prints the next steps.
 pub(super) fn run(
     language: &str,
     workload: &str,
     dir: Option<&Path>,
     output: &Output,
-) -> Result<Exit, Failure> {
+) -> Result<Exit, CliError> {
     let names = starters::all()
         .flat_map(|l| std::iter::once(&l.name).chain(l.aliases))
         .copied();
-    let language = starters::language(language)
-        .ok_or_else(|| Failure::usage(unknown("language", language, names)))?;
+    let language = starters::find_language(language)
+        .ok_or_else(|| CliError::usage(unknown_name_message("language", language, names)))?;
     let workload = workload::from_argument(workload)?;
-    let named = workload.options.workload.as_str();
-    let (messages, whole) = (
-        workload::messages(workload, output),
-        workload::task(workload, output),
+    let name_or_path = workload.options.workload.as_str();
+    let (messages, description) = (
+        workload::format_messages(workload, output),
+        workload::format_spec(workload, output),
     );
-    let task = Task {
+    let task = WorkloadDocs {
         messages: &messages,
-        whole: &whole,
+        description: &description,
     };
     let dir = dir.unwrap_or(Path::new(workload.name));
-    // The file goes with the program that is written for it.
-    let file = Path::new(named)
+    // If the workload is a TOML file, copy it into the new directory next to the starter node.
+    let file = Path::new(name_or_path)
         .file_name()
-        .filter(|_| named.ends_with(".toml"));
-    let called = file.map_or_else(|| named.to_owned(), |file| format!("./{}", file.display()));
-    let mut files = starters::write(language, &called, task, dir).map_err(|e| match e.kind() {
-        std::io::ErrorKind::AlreadyExists => Failure::new(
-            Exit::CannotCreate,
-            format!("{e}. No files were written. Choose another directory."),
-        ),
-        _ => Failure::new(Exit::CannotCreate, format!("{}: {e}", dir.display())),
-    })?;
+        .filter(|_| name_or_path.ends_with(".toml"));
+    let workload_arg = file.map_or_else(
+        || name_or_path.to_owned(),
+        |file| format!("./{}", file.display()),
+    );
+    let mut files =
+        starters::write(language, &workload_arg, task, dir).map_err(|e| match e.kind() {
+            std::io::ErrorKind::AlreadyExists => CliError::new(
+                Exit::CannotCreate,
+                format!("{e}. No files were written. Choose another directory."),
+            ),
+            _ => CliError::new(Exit::CannotCreate, format!("{}: {e}", dir.display())),
+        })?;
     if let Some(file) = file {
         let copy = dir.join(file);
         if !copy.exists() {
@@ -56,15 +61,15 @@ pub(super) fn run(
         text.push_str(&format!("{}\n", file.display()));
     }
     output.print(&text)?;
-    output.say("\nNext steps:");
-    output.say(&format!("  cd {}", dir.display()));
+    output.info("\nNext steps:");
+    output.info(&format!("  cd {}", dir.display()));
     if let Some(build) = language.build {
-        output.say(&format!("  {build}"));
+        output.info(&format!("  {build}"));
     }
-    output.say(&format!(
-        "  splitbrain test -w {called} --bin {}{}",
+    output.info(&format!(
+        "  splitbrain test -w {workload_arg} --bin {}{}",
         language.bin,
-        // The minute of Maelstrom is long for a first try.
+        // Maelstrom's default of 60 seconds is too long for a first test.
         if workload.options.time_limit < 60.0 {
             ""
         } else {

@@ -1,4 +1,4 @@
-//! `splitbrain node`: be a reference node.
+//! `splitbrain node`: runs a built-in reference node.
 
 use std::io::{self, Write};
 use std::os::fd::AsFd;
@@ -12,17 +12,18 @@ use nodes::StdioError;
 use nodes::quorum::{HttpError, QUORUM_BUGS, QUORUM_CLIENT, QUORUM_KV, run_client, run_replica};
 use results::Exit;
 use serde_json::{Value, json};
-use workloads::options::unknown;
+use workloads::options::unknown_name_message;
 use workloads::{Bug, workload_by_name, workload_names};
 
-use super::Failure;
+use super::CliError;
 use crate::supervisor::Program;
 
-/// The node that acknowledges every request and does nothing. A test that it passes is weak.
-pub(super) const YES_MAN: &str = "yes-man";
+/// The name of the node that acknowledges every request without acting on it. Any useful test must
+/// reject it.
+pub(super) const ACK_ONLY_NODE: &str = "yes-man";
 
-/// The command that is a reference node.
-pub(super) fn reference(name: &str, bug: Option<&str>) -> io::Result<Program> {
+/// Returns the program that runs the named reference node, optionally with an injected bug.
+pub(super) fn reference_program(name: &str, bug: Option<&str>) -> io::Result<Program> {
     let args = ["node", name]
         .into_iter()
         .chain(bug.into_iter().flat_map(|bug| ["--bug", bug]));
@@ -32,29 +33,30 @@ pub(super) fn reference(name: &str, bug: Option<&str>) -> io::Result<Program> {
     ))
 }
 
-/// Whether a bug is one of a reference node, and not of a teacher's program.
-pub(super) fn is_reference(bug: &Bug) -> bool {
-    bugs_of(bug.node).contains(bug)
+/// Returns whether `bug` belongs to a built-in reference node rather than a user-supplied program.
+pub(super) fn is_reference_bug(bug: &Bug) -> bool {
+    workload_bugs(bug.node).contains(bug)
 }
 
-fn bugs_of(name: &str) -> &'static [Bug] {
+fn workload_bugs(name: &str) -> &'static [Bug] {
     workload_by_name(name).map_or(&[], |workload| &workload.bugs)
 }
 
-pub(super) fn run(name: &str, bug: Option<&str>) -> Result<Exit, Failure> {
-    let name = super::names::workload(name);
+/// Runs `splitbrain node`.
+pub(super) fn run(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+    let name = super::names::resolve_workload(name);
     match name {
-        QUORUM_KV => over_http(run_replica(bug), name, bug),
-        QUORUM_CLIENT if bug.is_none() => over_http(run_client(), name, bug),
-        YES_MAN => acknowledge(),
+        QUORUM_KV => map_http_result(run_replica(bug), name, bug),
+        QUORUM_CLIENT if bug.is_none() => map_http_result(run_client(), name, bug),
+        ACK_ONLY_NODE => run_ack_only_node(),
         _ => match nodes::exercise_program(name) {
-            Some(program) => in_python(&program, name, bug),
-            None => on_stdio(name, bug),
+            Some(program) => exec_python_node(&program, name, bug),
+            None => run_stdio_node(name, bug),
         },
     }
 }
 
-fn acknowledge() -> Result<Exit, Failure> {
+fn run_ack_only_node() -> Result<Exit, CliError> {
     for line in io::stdin().lines() {
         let message: Value = serde_json::from_str(&line?).unwrap_or_default();
         let request = message.get("body").unwrap_or(&message);
@@ -67,68 +69,68 @@ fn acknowledge() -> Result<Exit, Failure> {
     Ok(Exit::Valid)
 }
 
-fn in_python(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, Failure> {
-    if bug.is_some_and(|bug| bugs_of(name).iter().all(|other| other.name != bug)) {
-        return Err(Failure::usage(unknown_node(name, bug)));
+fn exec_python_node(program: &str, name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+    if bug.is_some_and(|bug| workload_bugs(name).iter().all(|other| other.name != bug)) {
+        return Err(CliError::usage(unknown_node_message(name, bug)));
     }
     let error = Command::new("python3")
         .args(["-S", "-c", program])
         .args(bug)
         .exec();
-    Err(Failure::new(
+    Err(CliError::new(
         Exit::Config,
         format!("cannot start python3, which the {name} node requires: {error}"),
     ))
 }
 
-fn on_stdio(name: &str, bug: Option<&str>) -> Result<Exit, Failure> {
-    match nodes::run_stdio(name, bug, await_stdin) {
+fn run_stdio_node(name: &str, bug: Option<&str>) -> Result<Exit, CliError> {
+    match nodes::run_stdio(name, bug, poll_stdin) {
         Ok(()) => Ok(Exit::Valid),
-        Err(StdioError::Unknown(_)) => Err(Failure::usage(unknown_node(name, bug))),
-        Err(error) => Err(Failure::new(Exit::Io, error.to_string())),
+        Err(StdioError::Build(_)) => Err(CliError::usage(unknown_node_message(name, bug))),
+        Err(error) => Err(CliError::new(Exit::Io, error.to_string())),
     }
 }
 
-/// Waits until stdin can be read, at most for this time, rounded up to milliseconds.
-fn await_stdin(limit: Duration) -> io::Result<bool> {
-    let limit = PollTimeout::try_from(limit.as_nanos().div_ceil(1_000_000));
+/// Waits up to `timeout`, rounded up to milliseconds, and returns whether stdin is readable.
+fn poll_stdin(timeout: Duration) -> io::Result<bool> {
+    let timeout = PollTimeout::try_from(timeout.as_nanos().div_ceil(1_000_000));
     let stdin = io::stdin();
-    let mut asked = [PollFd::new(stdin.as_fd(), PollFlags::POLLIN)];
-    match poll(&mut asked, limit.unwrap_or(PollTimeout::MAX)) {
+    let mut fds = [PollFd::new(stdin.as_fd(), PollFlags::POLLIN)];
+    match poll(&mut fds, timeout.unwrap_or(PollTimeout::MAX)) {
         Err(Errno::EINTR) => Ok(false),
         ready => Ok(ready? > 0),
     }
 }
 
-fn over_http(
+fn map_http_result(
     result: Result<(), HttpError>,
     name: &str,
     bug: Option<&str>,
-) -> Result<Exit, Failure> {
+) -> Result<Exit, CliError> {
     let Err(error) = result else {
         return Ok(Exit::Valid);
     };
     let exit = match error {
-        HttpError::Unknown(_) => return Err(Failure::usage(unknown_node(name, bug))),
+        HttpError::UnknownBug(_) => return Err(CliError::usage(unknown_node_message(name, bug))),
         HttpError::Environment(_) => Exit::Config,
         HttpError::Client(_) => Exit::Invalid,
-        HttpError::Port { .. } | HttpError::InUse | HttpError::Io(_) => Exit::Io,
+        HttpError::Listen { .. } | HttpError::StorageInUse | HttpError::Io(_) => Exit::Io,
     };
-    Err(Failure::new(exit, error.to_string()))
+    Err(CliError::new(exit, error.to_string()))
 }
 
-/// The sentence for a node or bug that does not exist, with the nearest names.
-fn unknown_node(name: &str, bug: Option<&str>) -> String {
+/// Returns the error message for an unknown node or bug, with suggestions of similar names.
+fn unknown_node_message(name: &str, bug: Option<&str>) -> String {
     let known = workload_names();
-    let known = known.chain([QUORUM_KV, QUORUM_CLIENT, YES_MAN]);
+    let known = known.chain([QUORUM_KV, QUORUM_CLIENT, ACK_ONLY_NODE]);
     if !known.clone().any(|n| n == name) {
-        return unknown("node", name, known);
+        return unknown_name_message("node", name, known);
     }
-    let bugs = bugs_of(name).iter();
+    let bugs = workload_bugs(name).iter();
     let quorum_bugs = QUORUM_BUGS.iter().filter(|_| name == QUORUM_KV);
     let bugs = bugs.map(|b| b.name).chain(quorum_bugs.map(|b| b.name));
     match bugs.clone().next() {
-        Some(_) => unknown(&format!("{name} bug"), bug.unwrap_or_default(), bugs),
+        Some(_) => unknown_name_message(&format!("{name} bug"), bug.unwrap_or_default(), bugs),
         None => format!("{name} has no bugs to inject"),
     }
 }

@@ -1,19 +1,19 @@
-//! The line on stderr that shows how far a run is, or many of them.
+//! Progress lines on stderr, for a single run or a batch of jobs.
 
 use std::time::Duration;
 
 use checker::Verdict;
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
-use results::render::without_commands;
+use results::render::escape_workflow_commands;
 use workloads::Event;
-use workloads::event::{MessageStep, NodeEventKind};
+use workloads::event::{MessageEventKind, NodeEventKind};
 
-use super::output::{Output, counted};
+use super::output::{Output, pluralize};
 
-/// The line is drawn anew at most so often, in nanoseconds of the run.
-const REDRAW_NS: u64 = 100_000_000;
+/// The minimum interval between progress updates, measured on the run's clock.
+const REDRAW_INTERVAL_NS: u64 = 100_000_000;
 
-/// A progress line fed with the events of a run.
+/// A progress line that shows the operation count, message count and active faults of a run.
 pub(crate) struct Progress {
     bar: ProgressBar,
     label: String,
@@ -22,11 +22,12 @@ pub(crate) struct Progress {
     failed: u64,
     messages: u64,
     faults: Vec<String>,
-    drawn_ns: u64,
+    last_draw_ns: u64,
 }
 
 impl Progress {
-    /// A line that begins with this text; nothing is drawn unless stderr is a terminal.
+    /// Creates a progress line that starts with `label`. The line is hidden if `output` disables
+    /// progress.
     pub(super) fn new(output: &Output, label: &str) -> Self {
         let bar = if output.progress {
             ProgressBar::new_spinner()
@@ -45,12 +46,12 @@ impl Progress {
             failed: 0,
             messages: 0,
             faults: Vec::new(),
-            drawn_ns: 0,
+            last_draw_ns: 0,
         }
     }
 
-    /// Something happened.
-    pub(super) fn take(&mut self, event: &Event) {
+    /// Updates the counters and active faults, and redraws the line if an update is due.
+    pub(super) fn on_event(&mut self, event: &Event) {
         let time_ns = match event {
             Event::Invoke(op) => op.time_ns,
             Event::Complete(op) => {
@@ -59,15 +60,15 @@ impl Progress {
                 op.completion.time_ns
             }
             Event::Message(message) => {
-                self.messages += u64::from(message.step == MessageStep::Send);
+                self.messages += u64::from(message.kind == MessageEventKind::Send);
                 message.time_ns
             }
             Event::Fault(fault) => {
-                let text = checker::run::display_text(&fault.what);
-                if fault.begins {
+                let text = checker::run::display_text(&fault.description);
+                if fault.is_start {
                     self.faults.push(text.into_owned());
                 } else {
-                    self.faults.retain(|what| *what != text);
+                    self.faults.retain(|active| *active != text);
                 }
                 0
             }
@@ -75,26 +76,26 @@ impl Progress {
                 if self.verbose
                     && let NodeEventKind::Problem(problem) = &node.kind
                 {
-                    self.say(&checker::run::display_text(&problem.what));
+                    self.println(&checker::run::display_text(&problem.description));
                 }
                 node.time_ns
             }
         };
-        if time_ns >= self.drawn_ns + REDRAW_NS {
-            self.drawn_ns = time_ns;
+        if time_ns >= self.last_draw_ns + REDRAW_INTERVAL_NS {
+            self.last_draw_ns = time_ns;
             self.draw();
         }
     }
 
-    /// Says something above the line.
-    pub(super) fn say(&self, text: &str) {
+    /// Prints a message to stderr above the progress line.
+    pub(super) fn println(&self, text: &str) {
         self.bar
-            .suspend(|| anstream::eprintln!("{}", without_commands(text)));
+            .suspend(|| anstream::eprintln!("{}", escape_workflow_commands(text)));
     }
 
     fn draw(&self) {
-        let (ops, failed) = (counted(self.ops as usize, "operation"), self.failed);
-        let messages = counted(self.messages as usize, "message");
+        let (ops, failed) = (pluralize(self.ops as usize, "operation"), self.failed);
+        let messages = pluralize(self.messages as usize, "message");
         let mut text = format!("{}: {ops}", self.label);
         if failed > 0 {
             text.push_str(&format!(" ({failed} unsuccessful)"));
@@ -113,28 +114,35 @@ impl Drop for Progress {
     }
 }
 
-/// A progress line that counts jobs, with the time left.
-pub(super) struct Tally {
+/// A progress line that counts finished jobs and estimates the remaining time.
+pub(super) struct BatchProgress {
     line: Progress,
     total: usize,
-    budget: Option<Duration>,
+    time_limit: Option<Duration>,
     done: usize,
     failed: usize,
 }
 
-impl Tally {
-    pub(super) fn new(output: &Output, noun: &str, total: usize, budget: Option<Duration>) -> Self {
+impl BatchProgress {
+    /// Creates a progress line for `total` jobs. `noun` is the plural name of the jobs, such as
+    /// "runs".
+    pub(super) fn new(
+        output: &Output,
+        noun: &str,
+        total: usize,
+        time_limit: Option<Duration>,
+    ) -> Self {
         Self {
             line: Progress::new(output, noun),
             total,
-            budget,
+            time_limit,
             done: 0,
             failed: 0,
         }
     }
 
-    /// A job has ended.
-    pub(super) fn count(&mut self, name: &str, verdict: Verdict) {
+    /// Counts a finished job and updates the estimate of the remaining time.
+    pub(super) fn on_job_finished(&mut self, name: &str, verdict: Verdict) {
         self.done += 1;
         self.failed += usize::from(verdict != Verdict::Valid);
         let Self {
@@ -144,31 +152,33 @@ impl Tally {
             failed,
             ..
         } = &*self;
-        let needed = self
+        let estimate = self
             .elapsed()
             .mul_f64(total.saturating_sub(*done) as f64 / *done as f64);
-        let (of, left) = match self.budget {
-            Some(budget) => (
+        let (total_text, remaining) = match self.time_limit {
+            Some(time_limit) => (
                 String::new(),
-                needed.min(budget.saturating_sub(self.elapsed())),
+                estimate.min(time_limit.saturating_sub(self.elapsed())),
             ),
-            None => (format!(" of {total}"), needed),
+            None => (format!(" of {total}"), estimate),
         };
         line.bar.set_message(format!(
-            "{done}{of} {}, {failed} did not pass, {} left",
+            "{done}{total_text} {}, {failed} did not pass, {} left",
             line.label,
-            HumanDuration(left)
+            HumanDuration(remaining)
         ));
         if line.verbose {
-            self.say(&format!("{name}: {}", verdict.label()));
+            self.println(&format!("{name}: {}", verdict.label()));
         }
     }
 
+    /// Returns the real time since the batch started.
     pub(super) fn elapsed(&self) -> Duration {
         self.line.bar.elapsed()
     }
 
-    pub(super) fn say(&self, text: &str) {
-        self.line.say(text);
+    /// Prints a message to stderr above the progress line.
+    pub(super) fn println(&self, text: &str) {
+        self.line.println(text);
     }
 }

@@ -1,4 +1,4 @@
-//! `splitbrain replay`: a recorded run, done again and compared.
+//! `splitbrain replay`: re-runs a recorded test and compares the result with the original.
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
@@ -10,83 +10,91 @@ use results::document::{EnvironmentDocument, TimeMode};
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
 
-use super::Failure;
-use super::again::Again;
+use super::CliError;
+use super::again::TrialRunner;
 use super::args::ReplayArgs;
 use super::output::Output;
 use super::store;
-use crate::replay::{self, Circumstances, Comparison, Recorded, RecordedError, Retest};
-use crate::run::{VERIFY_CHECK, program_words, quoted};
+use crate::replay::{self, Comparison, OpenRunError, RecordedRun, ReplayContext, RetestOutcome};
+use crate::run::{REPLAY_CHECK_NAME, program_argv, shell_quote};
 use crate::supervisor::Program;
 
-pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, Failure> {
+/// Runs `splitbrain replay`.
+pub(super) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, CliError> {
     let run = store::run_or_latest(args.run.as_deref(), "replay", output)?;
-    let recorded = Recorded::open(&store::received(&run)?)?;
+    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
     let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
-    let program = program(&recorded, given, "replay", &run)?;
-    recorded.check_journal()?;
-    let place = place(args, &recorded);
-    let (clock, budget) = (args.time.clock(), args.limits.budget());
-    let mut again = Again::new(program, clock, budget, output)?;
-    let verdict = again.run(&recorded.plan, &place, "replay", &mut |_| {})?;
-    if let Some(signalled) = again.signalled() {
-        return Ok(signalled);
+    let program = resolve_program(&recorded, given, "replay", &run)?;
+    recorded.verify_journal()?;
+    let dir = output_dir(args, &recorded);
+    let (clock, budget) = (args.time.to_clock(), args.limits.budget());
+    let mut runner = TrialRunner::new(program, clock, budget, output)?;
+    let verdict = runner.run(&recorded.plan, &dir, "replay", &mut |_| {})?;
+    if let Some(signal_exit) = runner.signal_exit_code() {
+        return Ok(signal_exit);
     }
-    if let Some(why) = not_comparable(&recorded, &verdict) {
-        output.say(&format!("{why}\n"));
-        output.print(&output.report(&verdict))?;
+    if let Some(reason) = incomparable_reason(&recorded, &verdict) {
+        output.info(&format!("{reason}\n"));
+        output.print(&output.render_run_report(&verdict))?;
         return Ok(Exit::from_verdict(verdict.verdict));
     }
-    let replayed = RunDir::open(&place)?;
-    let comparison = compared(&recorded, &replayed)?;
-    let around = circumstances(&recorded, &replayed, &verdict);
-    output.print(&replay::report(&comparison, &around))?;
-    let is_same = replay::is_same(&comparison, &around);
+    let replayed = RunDir::open(&dir)?;
+    let comparison = compare_journals(&recorded, &replayed)?;
+    let context = replay_context(&recorded, &replayed, &verdict);
+    output.print(&replay::format_report(&comparison, &context))?;
+    let is_same = replay::is_reproduced(&comparison, &context);
     if !is_same {
-        output.say(&format!("\nThe replay was saved to {}", place.display()));
+        output.info(&format!("\nThe replay was saved to {}", dir.display()));
     } else if args.out.is_none() {
-        // It holds nothing that the recorded run does not.
-        remove_tree(&place)?;
+        // The replay is identical to the recorded run, so there is no need to keep it.
+        remove_tree(&dir)?;
     }
-    Ok(match (around.retest, is_same) {
+    Ok(match (context.retest, is_same) {
         (Some(_), _) => Exit::from_verdict(verdict.verdict),
         (None, true) => Exit::Valid,
         (None, false) => Exit::Invalid,
     })
 }
 
-/// The program that was given, or else that of the run: if this user recorded it, or agrees.
-/// Also restores the environment variables of a run that this user recorded.
-pub(super) fn program(
-    recorded: &Recorded,
+/// Returns the program to run: `given` if present, and otherwise the recorded program.
+///
+/// If the current user recorded the run, also restores its environment variables. A program
+/// recorded by someone else runs only after interactive confirmation.
+pub(super) fn resolve_program(
+    recorded: &RecordedRun,
     given: Option<Program>,
     command: &str,
     run: &Path,
-) -> Result<Program, Failure> {
-    if let Some(there) = recorded.environment.as_ref().filter(|_| recorded.is_own()) {
-        // A given name is looked up in the current `PATH`.
-        let here = std::env::current_dir()?;
-        let given = given.map(|own| {
-            if own.is_bare_name() {
-                own.anchored(&here)
+) -> Result<Program, CliError> {
+    if let Some(environment) = recorded
+        .environment
+        .as_ref()
+        .filter(|_| recorded.is_recorded_by_current_user())
+    {
+        // Resolve a bare program name in the current `PATH`, before the recorded environment
+        // replaces it.
+        let cwd = std::env::current_dir()?;
+        let given = given.map(|program| {
+            if program.is_bare_name() {
+                program.to_absolute(&cwd)
             } else {
-                own
+                program
             }
         });
-        crate::confine::restore_environment(&there.variables);
+        crate::confine::restore_environment(&environment.variables);
         return Ok(given.unwrap_or_else(|| recorded.program()));
     }
     if let Some(program) = given {
         return Ok(program);
     }
-    let words: Vec<String> = program_words(&recorded.program())
+    let words: Vec<String> = program_argv(&recorded.program())
         .iter()
-        .map(|word| quoted(&results::quote::visible(word)))
+        .map(|word| shell_quote(&results::quote::escape_control(word)))
         .collect();
-    let (run, words) = (quoted(&run.to_string_lossy()), words.join(" "));
-    let what = format!("{run} was not recorded by you on this machine. It runs:\n  {words}");
+    let (run, words) = (shell_quote(&run.to_string_lossy()), words.join(" "));
+    let warning = format!("{run} was not recorded by you on this machine. It runs:\n  {words}");
     if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
-        anstream::eprint!("{what}\nRun it? [y/N] ");
+        anstream::eprint!("{warning}\nRun it? [y/N] ");
         let answer = std::io::stdin().lines().next().transpose()?;
         if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
             return Ok(recorded.program());
@@ -97,17 +105,17 @@ pub(super) fn program(
     } else {
         ""
     };
-    Err(Failure::usage(format!(
-        "{what}\nTo continue, specify the program explicitly:\n  \
+    Err(CliError::usage(format!(
+        "{warning}\nTo continue, specify the program explicitly:\n  \
          splitbrain {command} {run} --bin PATH{args}"
     )))
 }
 
-/// Why the two runs cannot be the same, if so.
-fn not_comparable(recorded: &Recorded, replayed: &VerdictDocument) -> Option<String> {
+/// Returns a message if the runs cannot be compared because one of them used real time.
+fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Option<String> {
     let run = recorded.directory.path().display();
     let (was_real, is_real) = (
-        recorded.was_in_real_time(),
+        recorded.is_real_time(),
         replayed.time_mode == TimeMode::Real,
     );
     match (was_real, is_real) {
@@ -123,45 +131,52 @@ fn not_comparable(recorded: &Recorded, replayed: &VerdictDocument) -> Option<Str
     }
 }
 
-fn place(args: &ReplayArgs, recorded: &Recorded) -> PathBuf {
+fn output_dir(args: &ReplayArgs, recorded: &RecordedRun) -> PathBuf {
     args.out
         .clone()
-        .unwrap_or_else(|| recorded.place_beside(&super::now()))
+        .unwrap_or_else(|| recorded.unused_sibling_path(&super::now()))
 }
 
-/// Compares the two journals.
-pub(super) fn compared(recorded: &Recorded, replayed: &RunDir) -> Result<Comparison, Failure> {
+/// Compares the journals of the recorded run and the replay.
+pub(super) fn compare_journals(
+    recorded: &RecordedRun,
+    replayed: &RunDir,
+) -> Result<Comparison, CliError> {
     let mut first = recorded.directory.read_journal()?;
     let mut second = replayed.read_journal()?;
-    Ok(replay::compare(&mut first, &mut second)?)
+    Ok(replay::compare_journals(&mut first, &mut second)?)
 }
 
-fn circumstances(
-    recorded: &Recorded,
+fn replay_context(
+    recorded: &RecordedRun,
     replayed: &RunDir,
     verdict: &VerdictDocument,
-) -> Circumstances {
+) -> ReplayContext {
     let now = replayed.read_environment().ok().flatten();
-    let changes = |(then, now): (&EnvironmentDocument, &EnvironmentDocument)| then.changes_to(now);
+    let changes = |(then, now): (&EnvironmentDocument, &EnvironmentDocument)| then.diff(now);
     let both = recorded.environment.as_ref().zip(now.as_ref());
-    let is_changed = both.is_some_and(|(then, now)| then.has_other_program(now));
-    Circumstances {
-        retest: is_changed.then(|| Retest::of(recorded.verdict.as_ref(), verdict)),
+    let is_changed = both.is_some_and(|(then, now)| then.has_program_changed(now));
+    ReplayContext {
+        retest: is_changed
+            .then(|| RetestOutcome::from_verdicts(recorded.verdict.as_ref(), verdict)),
         changes: both.map(changes),
-        remarks: remarks(recorded.verdict.as_ref(), verdict),
-        // A run that was stopped early was judged by less.
+        warnings: collect_warnings(recorded.verdict.as_ref(), verdict),
+        // An interrupted run was checked on a partial history, so its verdict is not comparable.
         verdicts: recorded
             .verdict
             .as_ref()
             .filter(|v| !v.interrupted)
-            .map(|v| (judged(v), judged(verdict))),
+            .map(|v| (summarize_verdict(v), summarize_verdict(verdict))),
     }
 }
 
-/// Describes a verdict by its checks and anomaly types, without the check of `--verify`. It omits
-/// the explanations, so that a run still replays after their wording has changed.
-fn judged(verdict: &VerdictDocument) -> String {
-    let checks = verdict.checks.iter().filter(|c| c.name != VERIFY_CHECK);
+/// Summarizes a verdict by its checks and anomaly types, excluding the `--verify` check.
+/// Explanations are omitted, so that old runs still replay after the wording changes.
+fn summarize_verdict(verdict: &VerdictDocument) -> String {
+    let checks = verdict
+        .checks
+        .iter()
+        .filter(|c| c.name != REPLAY_CHECK_NAME);
     let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
     let describe = |check: &CheckResult| {
         let kinds: BTreeSet<&str> = check.anomalies.iter().map(|found| &*found.kind).collect();
@@ -174,21 +189,21 @@ fn judged(verdict: &VerdictDocument) -> String {
     merged.label().to_owned() + &not_passed.map(describe).collect::<String>()
 }
 
-/// What either run may owe to something that does not repeat.
-fn remarks(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Vec<String> {
-    let mut all: Vec<String> = Vec::new();
+/// Collects the nondeterminism warnings of both runs, without duplicates.
+fn collect_warnings(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Vec<String> {
+    let mut warnings: Vec<String> = Vec::new();
     for verdict in recorded.into_iter().chain([replayed]) {
-        for remark in verdict.level_why.iter().chain(&verdict.remarks) {
-            if !all.contains(remark) {
-                all.push(remark.clone());
+        for warning in verdict.level_why.iter().chain(&verdict.remarks) {
+            if !warnings.contains(warning) {
+                warnings.push(warning.clone());
             }
         }
     }
-    all
+    warnings
 }
 
-impl From<RecordedError> for Failure {
-    fn from(error: RecordedError) -> Self {
-        Self::new(error.exit(), error.to_string())
+impl From<OpenRunError> for CliError {
+    fn from(error: OpenRunError) -> Self {
+        Self::new(error.exit_code(), error.to_string())
     }
 }

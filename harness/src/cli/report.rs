@@ -1,24 +1,25 @@
-//! `splitbrain report`: pages and other formats of earlier results, and what differs between two.
+//! `splitbrain report`: generates HTML and other reports from saved results, or compares two
+//! results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::outcome::{Document, Outcome};
-use results::render::{self, Case, Report};
-use results::run_dir::REPORT;
-use results::trace::{Extent, Trace};
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::render::{self, ReportCase, TestReport};
+use results::run_dir::REPORT_FILE;
+use results::trace::{MessageLimit, Trace};
 use results::{Exit, RunDir, store};
 use serde_json::json;
 
-use super::Failure;
+use super::CliError;
 use super::args::Format;
-use super::output::{Output, counted, write_file};
+use super::output::{Output, pluralize, write_file};
 use super::report_flags::ReportFlags;
-use super::store::{latest, received};
-use crate::report::save_page;
+use super::store::{latest_result, unpack_if_bundle};
+use crate::report::save_html;
 
-/// `splitbrain report`.
+/// Arguments for `splitbrain report`.
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
     /// Result directories or bundles [default: runs/latest]
@@ -53,64 +54,70 @@ pub(crate) struct ReportArgs {
     reports: ReportFlags,
 }
 
-pub(super) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, Failure> {
-    let open = |path: &PathBuf| Ok::<_, Failure>(Outcome::open(&received(path)?)?);
+/// Runs `splitbrain report`.
+pub(super) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, CliError> {
+    let open = |path: &PathBuf| Ok::<_, CliError>(CommandOutcome::open(&unpack_if_bundle(path)?)?);
     let exports_run = [&args.bundle, &args.perfetto, &args.shiviz]
         .iter()
         .any(|file| file.is_some());
-    let has_files = exports_run || args.reports.has_files();
+    let has_files = exports_run || args.reports.has_report_files();
     match (&args.results[..], args.compare) {
         ([_, _, ..], _) if has_files => {
-            return Err(Failure::usage(
+            return Err(CliError::usage(
                 "cannot write several results to one report file: specify a single result",
             ));
         }
         ([before, after], true) => {
             return compare(
-                [Report::of(&open(before)?), Report::of(&open(after)?)],
+                [
+                    TestReport::from_outcome(&open(before)?),
+                    TestReport::from_outcome(&open(after)?),
+                ],
                 args.format,
                 output,
             );
         }
         (_, true) => {
-            return Err(Failure::usage(
+            return Err(CliError::usage(
                 "--compare requires exactly two results: splitbrain report --compare A B",
             ));
         }
         (_, false) => {}
     }
     let results = match args.results.is_empty() {
-        true => vec![latest("report")?],
+        true => vec![latest_result("report")?],
         false => args.results.clone(),
     };
     for path in &results {
         let outcome = open(path)?;
         if !has_files {
-            save_page(&outcome)?;
+            save_html(&outcome)?;
         }
         match args.format {
             Format::Json => output.print(&outcome.to_json()?)?,
             Format::Human if has_files => {}
-            Format::Human => output.print(&format!("{}\n", outcome.dir.join(REPORT).display()))?,
+            Format::Human => {
+                output.print(&format!("{}\n", outcome.dir.join(REPORT_FILE).display()))?
+            }
         }
-        args.reports.write(&outcome, args.format, output)?;
+        args.reports.write_reports(&outcome, args.format, output)?;
         if exports_run {
-            export(args, &outcome)?;
+            export_run(args, &outcome)?;
         }
     }
     Ok(Exit::Valid)
 }
 
-fn export(args: &ReportArgs, outcome: &Outcome) -> Result<(), Failure> {
-    let Document::Run(run) = &outcome.document else {
-        return Err(Failure::usage(
+fn export_run(args: &ReportArgs, outcome: &CommandOutcome) -> Result<(), CliError> {
+    let ResultDocument::Run(run) = &outcome.document else {
+        return Err(CliError::usage(
             "--bundle, --perfetto and --shiviz require a single run (see `splitbrain list runs`)",
         ));
     };
     let dir = RunDir::open(&outcome.dir)?;
     if let Some(file) = args.bundle.as_deref() {
         let failed = |error| {
-            Failure::new(
+            CliError::new(
                 Exit::CannotCreate,
                 format!("{}: {error}", Path::display(file)),
             )
@@ -118,16 +125,23 @@ fn export(args: &ReportArgs, outcome: &Outcome) -> Result<(), Failure> {
         store::pack(dir.path(), file).map_err(failed)?;
     }
     if let Some(file) = &args.perfetto {
-        write_file(file, Trace::read(&dir, run, Extent::Export)?.to_perfetto())?;
+        write_file(
+            file,
+            Trace::read(&dir, run, MessageLimit::Export)?.to_perfetto(),
+        )?;
     }
     if let Some(file) = &args.shiviz {
-        write_file(file, Trace::read(&dir, run, Extent::Export)?.to_shiviz())?;
+        write_file(
+            file,
+            Trace::read(&dir, run, MessageLimit::Export)?.to_shiviz(),
+        )?;
     }
     Ok(())
 }
 
-/// The cases whose verdicts or points differ, or that fail in another way.
-fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit, Failure> {
+/// Prints the cases whose verdict, points or failure differ between two reports. Returns
+/// `Exit::Invalid` if any case got worse.
+fn compare(reports: [TestReport; 2], format: Format, output: &Output) -> Result<Exit, CliError> {
     let [before, after] = reports.map(|report| {
         report
             .cases
@@ -136,7 +150,7 @@ fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit
             .collect::<BTreeMap<_, _>>()
     });
     let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
-    let rank = |case: &Case| (case.max_points.saturating_sub(case.points), case.verdict);
+    let rank = |case: &ReportCase| (case.max_points.saturating_sub(case.points), case.verdict);
     let changes = names.iter().filter_map(|name| {
         let (old, new) = (before.get(*name), after.get(*name));
         let change = match (old, new) {
@@ -150,10 +164,10 @@ fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit
         Some((*name, change, old, new))
     });
     let changes: Vec<_> = changes.collect();
-    let result = |case: &Option<&Case>| {
+    let result = |case: &Option<&ReportCase>| {
         case.map_or(String::new(), |case| match case.max_points {
             1 => case.verdict.label().to_owned(),
-            most => format!("{} / {most}", case.points),
+            max_points => format!("{} / {max_points}", case.points),
         })
     };
     let rows = changes.iter().map(|(name, change, old, new)| {
@@ -165,8 +179,8 @@ fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit
             new.map(|case| case.note.clone()).unwrap_or_default(),
         ]
     });
-    let worse = changes.iter().filter(|one| one.1 == "worse").count();
-    let total = counted(names.len(), "result");
+    let worse = changes.iter().filter(|change| change.1 == "worse").count();
+    let total = pluralize(names.len(), "result");
     output.print(&match format {
         Format::Json => {
             let all = changes.iter().map(|(name, change, old, new)| json!({"name": name, "change": change, "before": old, "after": new}));
@@ -174,7 +188,7 @@ fn compare(reports: [Report; 2], format: Format, output: &Output) -> Result<Exit
         }
         Format::Human if changes.is_empty() => format!("No differences in {total}.\n"),
         Format::Human => {
-            let table = output.table(&["name", "change", "before", "after", "note"], &rows.collect::<Vec<_>>());
+            let table = output.render_table(&["name", "change", "before", "after", "note"], &rows.collect::<Vec<_>>());
             format!("{table}\n{} of {total} changed ({worse} worse).\n", changes.len())
         }
     })?;

@@ -1,4 +1,5 @@
-//! The flags for reports to other systems, on every command that has a result.
+//! The flags that export reports (JUnit, Gradescope, GitHub and others), shared by all commands
+//! that produce a result.
 
 use std::fs::File;
 use std::io::Write;
@@ -6,21 +7,21 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::Exit;
-use results::outcome::{Document, Outcome};
-use results::render::{self, Links, Report};
-use results::run_dir::REPORT;
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::render::{self, LinkBase, TestReport};
+use results::run_dir::REPORT_FILE;
 use serde::Serialize;
 use serde_json::json;
 
-use super::Failure;
+use super::CliError;
 use super::args::Format;
 use super::output::{Output, write_file};
-use crate::report::{page, save_grade, save_page};
+use crate::report::{render_html, save_grade, save_html};
 
-/// GitHub refuses a longer summary of a step as a whole.
-const SUMMARY_BYTES: u64 = 1 << 20;
+/// GitHub's size limit for a step summary. A larger summary is rejected entirely.
+const MAX_SUMMARY_BYTES: u64 = 1 << 20;
 
-/// Of several runs of `test`, reports are about the last one.
+/// Report export options. With `test --test-count`, the reports describe the last run.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ReportFlags {
     /// Write a copy of the HTML report.
@@ -65,16 +66,16 @@ pub(crate) struct ReportFlags {
     classroom: bool,
 }
 
-fn append(file: &Path, text: &str) -> Result<(), Failure> {
+fn append_to_file(file: &Path, text: &str) -> Result<(), CliError> {
     let opened = File::options().create(true).append(true).open(file);
     let written = opened.and_then(|mut opened| opened.write_all(text.as_bytes()));
     written
-        .map_err(|error| Failure::new(Exit::CannotCreate, format!("{}: {error}", file.display())))
+        .map_err(|error| CliError::new(Exit::CannotCreate, format!("{}: {error}", file.display())))
 }
 
 impl ReportFlags {
-    /// Whether a file is named that holds one result.
-    pub(super) fn has_files(&self) -> bool {
+    /// Returns whether any flag requests a report file that can hold only one result.
+    pub(super) fn has_report_files(&self) -> bool {
         [
             &self.html,
             &self.junit,
@@ -88,32 +89,38 @@ impl ReportFlags {
         .any(|file| file.is_some())
     }
 
-    /// Tells of something as it happens.
-    pub(super) fn event(&self, kind: &str, what: &impl Serialize) -> Result<(), Failure> {
+    /// Appends a JSON line to the `--events` file, if one was requested. `payload` must serialize
+    /// to an object, which gets `kind` as its `event` field.
+    pub(super) fn log_event(&self, kind: &str, payload: &impl Serialize) -> Result<(), CliError> {
         let Some(file) = &self.events else {
             return Ok(());
         };
-        let mut line = serde_json::to_value(what)?;
+        let mut line = serde_json::to_value(payload)?;
         line["event"] = kind.into();
-        append(file, &format!("{line}\n"))
+        append_to_file(file, &format!("{line}\n"))
     }
 
-    /// Writes what is known so far: a grader that is killed then still has these points.
-    pub(super) fn write_early(&self, so_far: &results::GradeDocument) -> Result<(), Failure> {
+    /// Writes a partial grade to the Gradescope file, so that the points survive if the grader is
+    /// killed.
+    pub(super) fn write_partial_grade(
+        &self,
+        grade: &results::GradeDocument,
+    ) -> Result<(), CliError> {
         let file = self.gradescope.as_ref();
         file.map_or(Ok(()), |file| {
-            write_file(file, Report::of_grade(so_far).to_gradescope())
+            write_file(file, TestReport::from_grade(grade).to_gradescope())
         })
     }
 
-    /// Ends a command: prints its table or its document, and writes its page and its reports.
-    pub(super) fn conclude(
+    /// Prints the result as a table or as JSON, then writes the HTML report and all requested
+    /// reports.
+    pub(super) fn print_and_publish(
         &self,
-        outcome: &Outcome,
+        outcome: &CommandOutcome,
         table: &str,
         format: Format,
         output: &Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CliError> {
         match format {
             Format::Json => output.print(&outcome.to_json()?)?,
             Format::Human => output.print(table)?,
@@ -121,40 +128,45 @@ impl ReportFlags {
         self.publish(outcome, format, output)
     }
 
-    /// Writes the page and the reports. A verdict stands without its page.
+    /// Writes the HTML report and all requested reports. A failure to save the default HTML report
+    /// is only logged.
     pub(super) fn publish(
         &self,
-        outcome: &Outcome,
+        outcome: &CommandOutcome,
         format: Format,
         output: &Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CliError> {
         let saved = match &outcome.document {
-            Document::Grade(grade) => save_grade(&outcome.dir, grade),
-            _ => save_page(outcome),
+            ResultDocument::Grade(grade) => save_grade(&outcome.dir, grade),
+            _ => save_html(outcome),
         };
         match (saved, format) {
             (Ok(()), Format::Json) => {}
             (Ok(()), Format::Human) => {
-                output.say(&format!("Report:   {}", outcome.dir.join(REPORT).display()));
+                output.info(&format!(
+                    "Report:   {}",
+                    outcome.dir.join(REPORT_FILE).display()
+                ));
             }
-            (Err(error), _) => output.say(&format!("Cannot write the HTML report: {error}")),
+            (Err(error), _) => output.info(&format!("Cannot write the HTML report: {error}")),
         }
-        self.write(outcome, format, output)
+        self.write_reports(outcome, format, output)
     }
 
-    /// Writes all that is asked for. One file that cannot be written does not keep the others.
-    pub(super) fn write(
+    /// Writes all requested reports. If one report file fails, the others are still written before
+    /// the error is returned.
+    pub(super) fn write_reports(
         &self,
-        outcome: &Outcome,
+        outcome: &CommandOutcome,
         format: Format,
         output: &Output,
-    ) -> Result<(), Failure> {
-        type Render<'a> = &'a dyn Fn(&Path) -> Result<Vec<u8>, Failure>;
-        let report = Report::of(outcome);
+    ) -> Result<(), CliError> {
+        type Render<'a> = &'a dyn Fn(&Path) -> Result<Vec<u8>, CliError>;
+        let report = TestReport::from_outcome(outcome);
         let junit = || match &outcome.document {
-            Document::Run(run) => render::run_as_junit(run),
-            Document::Grade(grade) => render::grade_as_junit(grade),
-            _ => render::report_as_junit(&report),
+            ResultDocument::Run(run) => render::run_to_junit(run),
+            ResultDocument::Grade(grade) => render::grade_to_junit(grade),
+            _ => render::report_to_junit(&report),
         };
         let files: [(_, Render<'_>); 7] = [
             (&self.junit, &|_| Ok(junit()?.into())),
@@ -170,7 +182,7 @@ impl ReportFlags {
             }),
             (&self.csv, &|_| Ok(report.to_csv())),
             (&self.html, &|file| {
-                Ok(page(outcome, &links(file, &outcome.dir))?.into())
+                Ok(render_html(outcome, &relative_links(file, &outcome.dir))?.into())
             }),
         ];
         let written = files.map(|(file, render)| {
@@ -180,31 +192,31 @@ impl ReportFlags {
         report
             .cases
             .iter()
-            .try_for_each(|case| self.event("case", case))?;
-        self.event(
+            .try_for_each(|case| self.log_event("case", case))?;
+        self.log_event(
             "end",
             &json!({"name": report.name, "verdict": report.verdict, "summary": report.summary}),
         )?;
         if self.github {
-            output.commands(&report.to_annotations(), format)?;
+            output.print_ci_commands(&report.to_annotations(), format)?;
             if let Some(file) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
-                let room =
-                    SUMMARY_BYTES.saturating_sub(file.metadata().map_or(0, |file| file.len()));
-                append(&file, &report.to_markdown(room as usize))?;
+                let remaining_bytes =
+                    MAX_SUMMARY_BYTES.saturating_sub(file.metadata().map_or(0, |file| file.len()));
+                append_to_file(&file, &report.to_markdown(remaining_bytes as usize))?;
             }
         }
         if self.classroom {
-            output.commands(&report.to_classroom(), format)?;
+            output.print_ci_commands(&report.to_classroom(), format)?;
         }
         written.into_iter().collect()
     }
 }
 
-/// The relative path from a page to a directory.
-fn links(page: &Path, dir: &Path) -> Links {
+/// Returns the relative path from the HTML file `page` to the result directory `dir`.
+fn relative_links(page: &Path, dir: &Path) -> LinkBase {
     let [from, to] = [page.parent().unwrap_or(page), dir]
         .map(|path| Path::new(".").join(path).canonicalize().unwrap_or_default());
     let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
     let up = from.iter().skip(shared).map(|_| "..".as_ref());
-    Links(up.chain(to.iter().skip(shared)).collect())
+    LinkBase(up.chain(to.iter().skip(shared)).collect())
 }

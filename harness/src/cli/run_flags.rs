@@ -1,4 +1,4 @@
-//! The flags that say what a run is like; each is a key of a suite's run item as well.
+//! The flags that configure a run. They correspond to the keys of a run item in a suite file.
 
 use clap::Args;
 use workloads::RunOptions;
@@ -6,7 +6,7 @@ use workloads::options::{Concurrency, ConsistencyModels, Fault, LatencyDist, Top
 
 use super::strictness::Strictness;
 
-/// One flag for each field of [`RunOptions`]; what is not given keeps its default.
+/// Command-line overrides for the fields of [`RunOptions`]. Omitted flags keep their defaults.
 #[derive(Debug, Args)]
 pub(crate) struct RunFlags {
     /// Workload name or file [default: lin-kv]
@@ -53,8 +53,8 @@ pub(crate) struct RunFlags {
     /// Faults to inject, such as partition,kill.
     ///
     /// See `splitbrain list faults` [default: none]
-    #[arg(long, value_name = "FAULTS", value_parser = faults)]
-    nemesis: Option<Faults>,
+    #[arg(long, value_name = "FAULTS", value_parser = parse_faults)]
+    nemesis: Option<FaultList>,
 
     /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
     #[arg(long, value_name = "S", allow_negative_numbers = true)]
@@ -132,7 +132,7 @@ pub(crate) struct RunFlags {
     strictness: Strictness,
 }
 
-/// Flags that Maelstrom inherits from Jepsen and that mean nothing there either.
+/// Jepsen flags that are accepted for compatibility and ignored, as in Maelstrom.
 #[derive(Debug, Args)]
 struct JepsenFlags {
     #[arg(long, hide = true, aliases = ["password", "ssh-private-key"])]
@@ -141,33 +141,36 @@ struct JepsenFlags {
     no_ssh: bool,
 }
 
-/// A comma list of faults.
+/// The value of `--nemesis`: a comma-separated list of faults.
 #[derive(Debug, Clone)]
-struct Faults(Vec<Fault>);
+struct FaultList(Vec<Fault>);
 
-/// Reads a comma list with or without spaces; the empty list is no fault.
-fn faults(text: &str) -> Result<Faults, String> {
+/// Parses a comma-separated list of faults, ignoring whitespace and empty entries.
+fn parse_faults(text: &str) -> Result<FaultList, String> {
     let words = text
         .split(',')
         .map(str::trim)
         .filter(|word| !word.is_empty());
-    words.map(str::parse).collect::<Result<_, _>>().map(Faults)
+    words
+        .map(str::parse)
+        .collect::<Result<_, _>>()
+        .map(FaultList)
 }
 
 impl RunFlags {
-    /// The workload's name or file, if `-w` was given.
+    /// Returns the workload name or file, if `-w` was given.
     pub(super) fn workload(&self) -> Option<&str> {
         self.workload.as_deref()
     }
 
-    /// The options of the run. Flags that were not given take their values from `default`.
-    pub(super) fn options(&self, default: Option<&RunOptions>) -> RunOptions {
+    /// Builds the run options. Omitted flags take their values from `default`.
+    pub(super) fn to_options(&self, default: Option<&RunOptions>) -> RunOptions {
         let default = default.cloned().unwrap_or_default();
-        let named = Some(self.nodes.len()).filter(|count| *count > 0);
+        let name_count = Some(self.nodes.len()).filter(|count| *count > 0);
         let mut options = RunOptions {
             workload: default.workload,
             workload_text: default.workload_text,
-            node_count: self.node_count.or(named).unwrap_or(default.node_count),
+            node_count: self.node_count.or(name_count).unwrap_or(default.node_count),
             concurrency: self.concurrency.unwrap_or(default.concurrency),
             rate: self.rate.unwrap_or(default.rate),
             time_limit: self.time_limit.unwrap_or(default.time_limit),
@@ -211,13 +214,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn faults_are_a_comma_list_with_or_without_spaces() {
-        let list = faults(" partition , kill,loss").expect("faults").0;
+    fn parses_comma_separated_faults() {
+        let list = parse_faults(" partition , kill,loss")
+            .expect("the fault list is valid")
+            .0;
         assert_eq!(list, [Fault::Partition, Fault::Kill, Fault::Loss]);
-        assert_eq!(faults("").expect("none").0, []);
+        assert_eq!(parse_faults("").expect("an empty list is valid").0, []);
         assert!(
-            faults("partition,kil")
-                .expect_err("unknown")
+            parse_faults("partition,kil")
+                .expect_err("`kil` is not a fault")
                 .contains("did you mean kill")
         );
     }

@@ -1,6 +1,7 @@
-//! `splitbrain serve`: the store in a browser, on the loopback address.
+//! `splitbrain serve`: a web UI for the run store, on the loopback address.
 //!
-//! Pages are made on request. No file is served as it is: programs write into the store.
+//! Pages are rendered on demand. Files are never served directly, because the programs under test
+//! can write to the store.
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -12,27 +13,28 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use clap::Args;
 use results::Exit;
-use results::campaign::{CampaignDir, RECORDS};
-use results::outcome::Outcome;
-use results::render::{Links, store_page};
-use results::run_dir::{Hold, PLAN, REPORT};
-use results::store::{self, Filter};
+use results::campaign::{CampaignDir, RECORDS_FILE};
+use results::outcome::CommandOutcome;
+use results::render::{LinkBase, store_page};
+use results::run_dir::{DirLock, PLAN_FILE, REPORT_FILE};
+use results::store::{self, RunFilter};
 
-use super::Failure;
+use super::CliError;
 use super::output::Output;
-use super::store::RUNS;
-use crate::report::page;
+use super::store::DEFAULT_STORE_DIR;
+use crate::report::render_html;
 
-/// Number of runs, and of campaigns and gradings, on the first page.
-const LISTED: u32 = 100;
-/// After this time a page about something that is under way is loaded again.
-const REFRESH_S: &str = "2";
+/// Maximum number of runs on the index page. Campaigns and gradings have a second limit of this
+/// size.
+const MAX_INDEX_ENTRIES: u32 = 100;
+/// Auto-refresh interval of pages whose results are still in progress, in seconds.
+const REFRESH_INTERVAL_S: &str = "2";
 
-/// `splitbrain serve`.
+/// Arguments of `splitbrain serve`.
 #[derive(Debug, Args)]
 pub(crate) struct ServeArgs {
     /// Results directory.
-    #[arg(default_value = RUNS)]
+    #[arg(default_value = DEFAULT_STORE_DIR)]
     dir: PathBuf,
 
     /// Port to listen on, or 0 for any free port.
@@ -40,16 +42,18 @@ pub(crate) struct ServeArgs {
     port: u16,
 }
 
-pub(super) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, Failure> {
-    let missing = |error| Failure::new(Exit::NoInput, format!("{}: {error}", args.dir.display()));
-    let root = args.dir.canonicalize().map_err(missing)?;
+/// Prints the URL, then serves the store until the process is terminated.
+pub(super) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, CliError> {
+    let dir_error =
+        |error| CliError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()));
+    let root = args.dir.canonicalize().map_err(dir_error)?;
     let routes = Router::new()
-        .route("/", get(answer))
-        .route("/{*path}", get(answer))
+        .route("/", get(handle_request))
+        .route("/{*path}", get(handle_request))
         .with_state(root);
-    super::runtime()?.block_on(async {
-        let taken = |error| {
-            Failure::new(
+    super::build_runtime()?.block_on(async {
+        let bind_error = |error| {
+            CliError::new(
                 Exit::Io,
                 format!(
                     "cannot listen on port {}: {error}. Use --port 0 for any free port.",
@@ -59,28 +63,31 @@ pub(super) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, Failure> {
         };
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, args.port))
             .await
-            .map_err(taken)?;
+            .map_err(bind_error)?;
         output.print(&format!("http://{}/\n", listener.local_addr()?))?;
         axum::serve(listener, routes).await?;
         Ok(Exit::Valid)
     })
 }
 
-async fn answer(
+async fn handle_request(
     State(root): State<PathBuf>,
     path: Option<extract::Path<String>>,
     RawQuery(verdict): RawQuery,
     headers: HeaderMap,
 ) -> Response {
-    // A page elsewhere could point a name of its own at this address.
+    // Checking the `Host` header prevents DNS rebinding attacks.
     let host = headers
         .get(header::HOST)
         .and_then(|host| host.to_str().ok()?.split(':').next());
     if !matches!(host, Some("127.0.0.1" | "localhost")) {
         return StatusCode::FORBIDDEN.into_response();
     }
-    match path.map_or_else(|| index(&root, verdict), |path| result(&root, &path)) {
-        Some((page, true)) => ([(header::REFRESH, REFRESH_S)], Html(page)).into_response(),
+    match path.map_or_else(
+        || render_index(&root, verdict),
+        |path| render_report(&root, &path),
+    ) {
+        Some((page, true)) => ([(header::REFRESH, REFRESH_INTERVAL_S)], Html(page)).into_response(),
         Some((page, false)) => Html(page).into_response(),
         None => (
             StatusCode::NOT_FOUND,
@@ -90,14 +97,14 @@ async fn answer(
     }
 }
 
-/// The first page, and whether anything is under way.
-fn index(root: &Path, verdict: Option<String>) -> Option<(String, bool)> {
-    let (runs, count) = store::list(
+/// Renders the index page. Also returns whether a campaign or grading is still in progress.
+fn render_index(root: &Path, verdict: Option<String>) -> Option<(String, bool)> {
+    let (runs, count) = store::list_runs(
         root,
-        &Filter {
+        &RunFilter {
             verdict,
-            limit: LISTED,
-            ..Filter::default()
+            limit: MAX_INDEX_ENTRIES,
+            ..RunFilter::default()
         },
     )
     .ok()?;
@@ -109,11 +116,15 @@ fn index(root: &Path, verdict: Option<String>) -> Option<(String, bool)> {
         .filter(|dir| !dir.is_symlink());
     let named = named
         .chain([root.to_owned()])
-        .filter(|dir| dir.join(RECORDS).exists() || dir.join(REPORT).exists());
-    let dirs = named.chain(store::entries(root).into_iter().map(|entry| entry.path));
+        .filter(|dir| dir.join(RECORDS_FILE).exists() || dir.join(REPORT_FILE).exists());
+    let dirs = named.chain(
+        store::list_entries(root)
+            .into_iter()
+            .map(|entry| entry.path),
+    );
     let groups = dirs
-        .filter(|dir| !dir.join(PLAN).exists())
-        .take(LISTED as usize)
+        .filter(|dir| !dir.join(PLAN_FILE).exists())
+        .take(MAX_INDEX_ENTRIES as usize)
         .map(|dir| {
             let path = dir
                 .strip_prefix(root)
@@ -122,7 +133,7 @@ fn index(root: &Path, verdict: Option<String>) -> Option<(String, bool)> {
                 .unwrap_or(Path::new("."));
             (
                 path.display().to_string(),
-                Hold::is_taken(&dir).then(|| progress(&dir)),
+                DirLock::is_locked(&dir).then(|| progress(&dir)),
             )
         });
     let groups: Vec<_> = groups.collect();
@@ -132,40 +143,42 @@ fn index(root: &Path, verdict: Option<String>) -> Option<(String, bool)> {
     ))
 }
 
-/// How many runs of a campaign or submissions of a class are done, and how many there are.
+/// Returns `[completed, total]` for the runs of a campaign or the submissions of a class.
 fn progress(dir: &Path) -> [usize; 2] {
     if let Ok(records) = CampaignDir(dir).read() {
         let cells = records.manifest.cells.iter().enumerate();
-        let own = cells.map(|(at, cell)| {
+        let shard_counts = cells.map(|(index, cell)| {
             (0..cell.planned)
-                .filter(|run| records.manifest.shard.has(at, *run))
+                .filter(|run| records.manifest.shard.contains(index, *run))
                 .count()
         });
-        return [records.runs.len(), own.sum()];
+        return [records.runs.len(), shard_counts.sum()];
     }
     let submissions = dir
-        .join(results::outcome::SUBMISSIONS)
+        .join(results::outcome::SUBMISSIONS_DIR)
         .read_dir()
         .into_iter()
         .flatten()
         .flatten();
-    let [done, all] = submissions.fold([0, 0], |[done, all], one| {
+    let [done, all] = submissions.fold([0, 0], |[done, all], entry| {
         [
-            done + usize::from(one.path().join(REPORT).exists()),
+            done + usize::from(entry.path().join(REPORT_FILE).exists()),
             all + 1,
         ]
     });
     [done, all.max(1)]
 }
 
-fn result(root: &Path, path: &str) -> Option<(String, bool)> {
+/// Renders the report at `path`, which must be inside `root`. Also returns whether the result is
+/// still in progress.
+fn render_report(root: &Path, path: &str) -> Option<(String, bool)> {
     let dir = root
-        .join(path.strip_suffix(REPORT)?)
+        .join(path.strip_suffix(REPORT_FILE)?)
         .canonicalize()
         .ok()
         .filter(|dir| dir.starts_with(root))?;
     Some((
-        page(&Outcome::open(&dir).ok()?, &Links::default()).ok()?,
-        Hold::is_taken(&dir),
+        render_html(&CommandOutcome::open(&dir).ok()?, &LinkBase::default()).ok()?,
+        DirLock::is_locked(&dir),
     ))
 }

@@ -1,28 +1,28 @@
-//! The run store: `splitbrain list runs`, `splitbrain prune`, and runs that come as one file.
+//! The run store: `splitbrain list runs`, `splitbrain prune`, and unpacking of run bundles.
 
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use clap::{ArgGroup, Args};
-use results::campaign::MANIFEST;
-use results::quote::shorten;
-use results::run_dir::{Hold, PLAN, SCENARIO, remove_tree};
-use results::store::{self, Entry, Filter, Retention};
+use results::campaign::MANIFEST_FILE;
+use results::quote::truncate_middle;
+use results::run_dir::{DirLock, PLAN_FILE, SCENARIO_FILE, remove_tree};
+use results::store::{self, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, RunDir, render};
 use serde_json::json;
 use workloads::random::Seed;
 
 use super::args::Format;
-use super::output::{Output, counted};
-use super::{Failure, names, now};
+use super::output::{Output, pluralize};
+use super::{CliError, names, now};
 
-/// Where directories of results are made when nothing else is said.
-pub(super) const RUNS: &str = "runs";
+/// Default directory of the run store.
+pub(super) const DEFAULT_STORE_DIR: &str = "runs";
 
-/// A new directory in the store.
-pub(super) fn directory(name: &str, seed: Seed) -> Result<PathBuf, Failure> {
+/// Creates a result directory in the default store, and returns its path.
+pub(super) fn create_result_dir(name: &str, seed: Seed) -> Result<PathBuf, CliError> {
     Ok(RunDir::create(
-        Path::new(RUNS),
+        Path::new(DEFAULT_STORE_DIR),
         name,
         &now(),
         &results::seed::display(&seed),
@@ -32,16 +32,18 @@ pub(super) fn directory(name: &str, seed: Seed) -> Result<PathBuf, Failure> {
 }
 
 /// Returns the target of `runs/latest`: a run, or the results of a command that has many runs.
-pub(super) fn latest(command: &str) -> Result<PathBuf, Failure> {
-    let link = Path::new(RUNS).join("latest");
-    let target = link.read_link().map(|target| Path::new(RUNS).join(target));
+pub(super) fn latest_result(command: &str) -> Result<PathBuf, CliError> {
+    let link = Path::new(DEFAULT_STORE_DIR).join("latest");
+    let target = link
+        .read_link()
+        .map(|target| Path::new(DEFAULT_STORE_DIR).join(target));
     let found = Some(target.unwrap_or(link)).filter(|dir| dir.is_dir());
     found.ok_or_else(|| {
         let message = format!(
-            "no run found at {RUNS}/latest. Run `splitbrain test` first, or specify a run \
+            "no run found at {DEFAULT_STORE_DIR}/latest. Run `splitbrain test` first, or specify a run \
              directory: splitbrain {command} DIR"
         );
-        Failure::new(Exit::NoInput, message)
+        CliError::new(Exit::NoInput, message)
     })
 }
 
@@ -53,35 +55,35 @@ pub(super) fn run_or_latest(
     given: Option<&Path>,
     command: &str,
     output: &Output,
-) -> Result<PathBuf, Failure> {
+) -> Result<PathBuf, CliError> {
     if let Some(run) = given {
         return Ok(run.to_owned());
     }
-    let dir = latest(command)?;
-    if !dir.join(PLAN).exists() && !dir.join(SCENARIO).exists() {
-        let kind = match dir.join(MANIFEST).exists() {
+    let dir = latest_result(command)?;
+    if !dir.join(PLAN_FILE).exists() && !dir.join(SCENARIO_FILE).exists() {
+        let kind = match dir.join(MANIFEST_FILE).exists() {
             true => "a campaign, not a single run",
             false => "not a single run",
         };
-        return Err(Failure::usage(format!(
+        return Err(CliError::usage(format!(
             "the latest result, {}, is {kind}. Choose a run from `splitbrain list runs --verdict \
              invalid`, then run `splitbrain {command} DIR`.",
             dir.display()
         )));
     }
-    output.say(&format!("Using the latest run, {}", dir.display()));
+    output.info(&format!("Using the latest run, {}", dir.display()));
     Ok(dir)
 }
 
-/// The directory of a run. One that is a single file is unpacked into the store.
-pub(super) fn received(run: &Path) -> Result<PathBuf, Failure> {
+/// Returns the directory of a run. If `run` is a bundle, it is first unpacked into the store.
+pub(super) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, CliError> {
     if !store::is_bundle(run) {
         return Ok(run.to_owned());
     }
-    let dir = directory("received", Seed(0))?;
+    let dir = create_result_dir("received", Seed(0))?;
     if let Err(error) = store::unpack(run, &dir) {
         remove_tree(&dir)?;
-        return Err(Failure::new(
+        return Err(CliError::new(
             Exit::BadData,
             format!("{} is not a valid run bundle: {error}", run.display()),
         ));
@@ -89,8 +91,8 @@ pub(super) fn received(run: &Path) -> Result<PathBuf, Failure> {
     Ok(dir)
 }
 
-/// The time so long ago, in seconds since 1970.
-fn ago(text: &str) -> Result<i64, String> {
+/// Parses an age such as `12h`, and returns the Unix time that long ago, in seconds.
+fn parse_age(text: &str) -> Result<i64, String> {
     let then = text
         .parse::<jiff::Span>()
         .and_then(|span| now().checked_sub(span.abs()));
@@ -123,7 +125,7 @@ pub(crate) struct RunFilters {
     seed: Option<Seed>,
 
     /// Include only runs newer than AGE, such as 12h or 30d.
-    #[arg(long, value_name = "AGE", value_parser = ago)]
+    #[arg(long, value_name = "AGE", value_parser = parse_age)]
     since: Option<i64>,
 
     /// Show at most the N newest runs.
@@ -131,7 +133,7 @@ pub(crate) struct RunFilters {
     limit: u32,
 
     /// Results directory.
-    #[arg(long, value_name = "DIR", default_value = RUNS)]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_STORE_DIR)]
     store: PathBuf,
 
     /// Output format.
@@ -139,13 +141,14 @@ pub(crate) struct RunFilters {
     pub(super) format: Format,
 }
 
-pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> {
-    let filter = Filter {
+/// Runs `splitbrain list runs`.
+pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, CliError> {
+    let filter = RunFilter {
         since_s: args.since.unwrap_or(i64::MIN),
         workload: args
             .workload
             .as_deref()
-            .map(names::workload)
+            .map(names::resolve_workload)
             .map(str::to_owned),
         program: args.program.clone(),
         verdict: args.verdict.clone(),
@@ -153,26 +156,26 @@ pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> 
         seed: args.seed.map(|seed| seed.to_string()),
         limit: args.limit,
     };
-    let (mut runs, count) = store::list(&args.store, &filter)
-        .map_err(|error| Failure::new(Exit::Io, error.to_string()))?;
+    let (mut runs, count) = store::list_runs(&args.store, &filter)
+        .map_err(|error| CliError::new(Exit::Io, error.to_string()))?;
     for run in &mut runs {
         run.path = args.store.join(&run.path).display().to_string();
     }
-    // A path is to be copied, so it is never wrapped.
+    // Paths are never wrapped, so that they can be copied.
     let lines = runs.iter().map(|run| {
         let facts = [&run.workload, &run.program, &run.cause].map(String::as_str);
         let facts: Vec<&str> = facts.into_iter().filter(|fact| !fact.is_empty()).collect();
-        let what = if facts.is_empty() {
+        let description = if facts.is_empty() {
             run.summary.clone()
         } else {
             facts.join(", ")
         };
         format!(
             "{:7}  {}\n{:9}{}\n",
-            label(&run.verdict),
-            shorten(&run.path, 1000),
+            verdict_label(&run.verdict),
+            truncate_middle(&run.path, 1000),
             "",
-            shorten(&what, output.width - 9)
+            truncate_middle(&description, output.width - 9)
         )
     });
     output.print(&match args.format {
@@ -182,8 +185,8 @@ pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> 
         Format::Human => lines.collect(),
     })?;
     match count {
-        0 => output.say("No runs found."),
-        _ if count > args.limit => output.say(&format!(
+        0 => output.info("No runs found."),
+        _ if count > args.limit => output.info(&format!(
             "Showing the newest {} of {count} runs. Use --limit to see more.",
             args.limit
         )),
@@ -193,23 +196,23 @@ pub(super) fn list(args: &RunFilters, output: &Output) -> Result<Exit, Failure> 
 }
 
 /// Converts a stored verdict such as `invalid` to its label, `FAIL`.
-fn label(word: &str) -> &str {
+fn verdict_label(stored: &str) -> &str {
     let all = [Verdict::Valid, Verdict::Invalid, Verdict::Unknown];
-    let found = all.into_iter().find(|verdict| verdict.word() == word);
-    found.map_or(word, |verdict| verdict.label())
+    let found = all.into_iter().find(|verdict| verdict.as_str() == stored);
+    found.map_or(stored, |verdict| verdict.label())
 }
 
-/// `splitbrain prune`.
+/// Arguments of `splitbrain prune`.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("retention").required(true).multiple(true)))]
 #[command(override_usage = "splitbrain prune <--older-than AGE|--keep N|--max-size MB> [DIR]")]
 pub(crate) struct PruneArgs {
     /// Results directory.
-    #[arg(value_name = "DIR", default_value = RUNS)]
+    #[arg(value_name = "DIR", default_value = DEFAULT_STORE_DIR)]
     store: PathBuf,
 
     /// Delete results older than AGE, such as 12h or 30d.
-    #[arg(long, value_name = "AGE", value_parser = ago, group = "retention")]
+    #[arg(long, value_name = "AGE", value_parser = parse_age, group = "retention")]
     older_than: Option<i64>,
 
     /// Keep the N newest results.
@@ -227,16 +230,17 @@ pub(crate) struct PruneArgs {
     dry_run: bool,
 }
 
-pub(super) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, Failure> {
-    let retention = Retention {
+/// Runs `splitbrain prune`, which deletes the results that the retention flags do not keep.
+pub(super) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, CliError> {
+    let retention = RetentionPolicy {
         since_s: args.older_than,
-        count: args.keep,
-        bytes: args.max_size.map(|mb| u64::from(mb) << 20),
+        max_count: args.keep,
+        max_bytes: args.max_size.map(|mb| u64::from(mb) << 20),
     };
-    let (all, mut removed) = (store::entries(&args.store), 0);
-    for Entry { path, .. } in retention.expired(&all, Entry::bytes) {
-        // What is still being written stays.
-        let Ok(_hold) = Hold::take(path) else {
+    let (all, mut removed) = (store::list_entries(&args.store), 0);
+    for StoreEntry { path, .. } in retention.expired_entries(&all, StoreEntry::disk_usage) {
+        // Skip results that are still being written.
+        let Ok(_lock) = DirLock::acquire(path) else {
             continue;
         };
         if !args.dry_run {
@@ -245,14 +249,14 @@ pub(super) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, Failure> 
         output.print(&format!("{}\n", path.display()))?;
         removed += 1;
     }
-    output.say(&format!(
+    output.info(&format!(
         "{} {removed} of {}.",
         if args.dry_run {
             "Would delete"
         } else {
             "Deleted"
         },
-        counted(all.len(), "result")
+        pluralize(all.len(), "result")
     ));
     Ok(Exit::Valid)
 }

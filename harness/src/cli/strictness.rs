@@ -2,11 +2,11 @@
 
 use clap::Args;
 use serde::{Deserialize, Serialize};
-use workloads::options::{Availability, unknown};
-use workloads::{RunOptions, workload_of};
+use workloads::options::{Availability, unknown_name_message};
+use workloads::{RunOptions, resolve_workload};
 
-use super::Failure;
-use crate::run::quoted;
+use super::CliError;
+use crate::run::shell_quote;
 
 /// Overrides for the options of a workload, a suite or a campaign.
 #[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]
@@ -45,17 +45,20 @@ impl Strictness {
         options.without.extend(self.without.iter().cloned());
     }
 
-    /// Overrides the options of runs of several workloads. Each run skips the checks that it has.
+    /// Overrides the options of runs that may have different workloads. Each run skips only those
+    /// `--without` checks that its workload defines.
     ///
     /// # Errors
-    /// A usage error if no run has a check that is to be skipped, or a value is out of range.
+    ///
+    /// Returns a usage error if no run has a check named in `--without`, or if a value is out of
+    /// range.
     pub(super) fn apply_all<'a>(
         &self,
         runs: impl IntoIterator<Item = &'a mut RunOptions>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CliError> {
         let mut known = std::collections::BTreeSet::new();
         for options in runs {
-            let workload = workload_of(options).map_err(Failure::usage)?;
+            let workload = resolve_workload(options).map_err(CliError::usage)?;
             self.apply(options);
             let checks = workload.optional_checks();
             options
@@ -63,27 +66,31 @@ impl Strictness {
                 .retain(|name| checks.clone().any(|own| own == name));
             known.extend(checks);
             options
-                .check()
-                .map_err(|error| Failure::usage(error.to_string()))?;
+                .validate()
+                .map_err(|error| CliError::usage(error.to_string()))?;
         }
         match self
             .without
             .iter()
             .find(|name| !known.contains(name.as_str()))
         {
-            Some(name) => Err(Failure::usage(unknown("check", name, known.into_iter()))),
+            Some(name) => Err(CliError::usage(unknown_name_message(
+                "check",
+                name,
+                known.into_iter(),
+            ))),
             None => Ok(()),
         }
     }
 
     /// Returns the flags as they are typed in a shell, each with a leading space.
     pub(super) fn to_flags(&self) -> String {
-        let without = (!self.without.is_empty()).then(|| quoted(&self.without.join(",")));
+        let without = (!self.without.is_empty()).then(|| shell_quote(&self.without.join(",")));
         let flags = [
             self.lenient.then(|| " --lenient".to_owned()),
             self.strict.then(|| " --strict".to_owned()),
             self.availability
-                .map(|share| format!(" --availability {}", share.0)),
+                .map(|fraction| format!(" --availability {}", fraction.0)),
             self.recovery
                 .map(|seconds| format!(" --recovery {seconds}")),
             without.map(|checks| format!(" --without {checks}")),

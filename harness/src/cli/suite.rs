@@ -1,55 +1,56 @@
-//! Suites by their names or files, and all that a grading needs beside them.
+//! Loads suites by name or path, and builds the requests for grading them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::Exit;
-use workloads::options::unknown;
+use workloads::options::unknown_name_message;
 use workloads::random::Seed;
 use workloads::scenario::Scenario;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{workload_by_name, workload_file, workload_names};
 
 use super::strictness::Strictness;
-use super::{Failure, cluster, workload};
+use super::{CliError, cluster, workload};
 use crate::grade::GradeRequest;
-use crate::run::Clock;
+use crate::run::ClockMode;
 use crate::supervisor::Program;
 
-/// Maximum depth of suites in suites.
+/// Maximum nesting depth of suites.
 const MAX_DEPTH: usize = 4;
 
-/// The names of all suites that ship with Splitbrain, and of the workloads that have none.
+/// Returns the names of the built-in suites, then those of the workloads that have no suite.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
-    let is_new = |name: &&str| built_in(name).is_none();
+    let has_no_suite = |name: &&str| built_in(name).is_none();
     let suites = BUILT_IN.iter().map(|suite| suite.name);
-    suites.chain(workload_names().filter(is_new))
+    suites.chain(workload_names().filter(has_no_suite))
 }
 
-/// A built-in suite by its name, or a suite file by its path. A workload without a suite, or in a
-/// file, is graded by its checks.
-pub(super) fn load(name: &str) -> Result<Suite, Failure> {
-    let broken = |errors| Failure::invalid_file("suite", name, &errors);
+/// Loads a built-in suite by name, or a suite file by path.
+///
+/// Also accepts a workload name or a workload file, and derives a suite from the workload's checks.
+pub(super) fn load(name: &str) -> Result<Suite, CliError> {
+    let invalid_file = |errors| CliError::invalid_file("suite", name, &errors);
     if let Some(suite) = built_in(name) {
-        return suite.suite().map_err(broken);
+        return suite.parse().map_err(invalid_file);
     }
     if let Ok(workload) = workload_by_name(name) {
-        return Ok(Suite::of(workload));
+        return Ok(Suite::from_workload(workload));
     }
     let path = Path::new(name);
     if !is_path(name) && !path.is_file() {
-        return Err(super::names::not_built_in(name, "suite", names()));
+        return Err(super::names::not_found_error(name, "suite", names()));
     }
     let text = std::fs::read_to_string(path)
-        .map_err(|e| Failure::new(Exit::NoInput, format!("{name}: {e}")))?;
-    if workload_file::is_workload(&text) {
-        return Ok(Suite::of(workload::find(Path::new(""), name)?));
+        .map_err(|e| CliError::new(Exit::NoInput, format!("{name}: {e}")))?;
+    if workload_file::is_workload_file(&text) {
+        return Ok(Suite::from_workload(workload::find(Path::new(""), name)?));
     }
     let base = path.parent().unwrap_or(Path::new(""));
     let find = |name: &str| workload::find(base, name).map_err(|failure| failure.message);
-    let mut suite = Suite::parse(&text, &find).map_err(broken)?;
+    let mut suite = Suite::parse(&text, &find).map_err(invalid_file)?;
     for item in &mut suite.items {
-        anchor(&mut item.kind, base)?;
+        resolve_paths(&mut item.kind, base)?;
     }
     Ok(suite)
 }
@@ -58,21 +59,21 @@ fn is_path(name: &str) -> bool {
     name.ends_with(".toml") || name.contains('/')
 }
 
-/// Paths in a suite begin at its directory.
-fn anchor(kind: &mut ItemKind, base: &Path) -> Result<(), Failure> {
-    let below = |name: &mut String| {
+/// Resolves the relative paths in an item against `base`, the directory of the suite file.
+fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), CliError> {
+    let resolve = |name: &mut String| {
         if is_path(name) || names().all(|other| other != name) && base.join(&name).is_file() {
             *name = base.join(&name).to_string_lossy().into_owned();
         }
     };
     match kind {
-        ItemKind::Suite(name) => below(name),
-        ItemKind::Cluster(cluster) => below(&mut cluster.scenario),
+        ItemKind::Suite(name) => resolve(name),
+        ItemKind::Cluster(cluster) => resolve(&mut cluster.scenario),
         ItemKind::Run(_) => {}
         ItemKind::Transcript(case) => {
             for peer in case.peers.values_mut() {
                 let missing = |e| {
-                    Failure::new(
+                    CliError::new(
                         Exit::NoInput,
                         format!("cannot find the peer program {}: {e}", peer.display()),
                     )
@@ -84,11 +85,19 @@ fn anchor(kind: &mut ItemKind, base: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The suite with nothing but these items, if there are any.
-pub(super) fn chosen(mut suite: Suite, items: &[String]) -> Result<Suite, Failure> {
+/// Restricts the suite to the items with the given IDs. An empty list selects all items.
+///
+/// # Errors
+///
+/// Fails if an ID is unknown or the suite has no items.
+pub(super) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, CliError> {
     let known: Vec<&str> = suite.items.iter().map(|item| item.id.as_str()).collect();
-    if let Some(wrong) = items.iter().find(|id| !known.contains(&id.as_str())) {
-        return Err(Failure::usage(unknown("item", wrong, known.into_iter())));
+    if let Some(unknown_id) = items.iter().find(|id| !known.contains(&id.as_str())) {
+        return Err(CliError::usage(unknown_name_message(
+            "item",
+            unknown_id,
+            known.into_iter(),
+        )));
     }
     suite
         .items
@@ -98,7 +107,7 @@ pub(super) fn chosen(mut suite: Suite, items: &[String]) -> Result<Suite, Failur
             .notes
             .as_deref()
             .unwrap_or("the suite has no items to run");
-        return Err(Failure::new(
+        return Err(CliError::new(
             Exit::NothingToRun,
             format!("{}: {}", suite.name, notes.trim()),
         ));
@@ -106,64 +115,69 @@ pub(super) fn chosen(mut suite: Suite, items: &[String]) -> Result<Suite, Failur
     Ok(suite)
 }
 
-/// What is graded, and how.
+/// The programs to grade, and the settings to run them with.
 #[derive(Clone)]
-pub(super) struct Subject {
-    /// `--bin`.
+pub(super) struct GradeTarget {
+    /// The program given by `--bin`.
     pub(super) program: Option<Program>,
-    /// `--dir`: the programs of a cluster, or those that items name.
+    /// The directory given by `--dir`. Contains the programs of a cluster, or those that items
+    /// name.
     pub(super) dir: Option<PathBuf>,
     pub(super) seed: Seed,
-    pub(super) clock: Clock,
+    pub(super) clock: ClockMode,
     pub(super) verify: bool,
 }
 
-impl Subject {
-    /// Reads all files that the items name, so that mistakes are told before anything runs. The
-    /// caller says where results go.
-    pub(super) fn request(&self, suite: Suite) -> Result<GradeRequest, Failure> {
-        self.dir.as_deref().map(cluster::check_dir).transpose()?;
-        self.nested(suite, 0)
+impl GradeTarget {
+    /// Builds the request for grading `suite`. The caller must set its `dir` and `replay` fields.
+    ///
+    /// Loads every file that the items refer to, so that errors are reported before anything runs.
+    pub(super) fn build_request(&self, suite: Suite) -> Result<GradeRequest, CliError> {
+        self.dir.as_deref().map(cluster::validate_dir).transpose()?;
+        self.build_nested_request(suite, 0)
     }
 
-    fn nested(&self, suite: Suite, depth: usize) -> Result<GradeRequest, Failure> {
+    fn build_nested_request(&self, suite: Suite, depth: usize) -> Result<GradeRequest, CliError> {
         if depth > MAX_DEPTH {
             let error = format!(
                 "suite {} contains itself, or nests suites more than {MAX_DEPTH} deep",
                 suite.name
             );
-            return Err(Failure::new(Exit::Config, error));
+            return Err(CliError::new(Exit::Config, error));
         }
-        let is_for_nodes = suite
+        let has_stdio_items = suite
             .items
             .iter()
-            .any(|item| !item.is_part() && !is_cluster(item));
-        if is_for_nodes && self.program.is_none() {
-            return Err(super::test::no_program());
+            .any(|item| !item.is_sub_suite() && !is_cluster(item));
+        if has_stdio_items && self.program.is_none() {
+            return Err(super::test::missing_bin_error());
         }
-        // What runs on stdin and stdout cannot be one of a cluster as well.
-        let replaces = self.program.as_ref().filter(|_| !is_for_nodes);
+        // A node that uses stdin and stdout cannot also serve as a member of a TCP cluster.
+        let replacement = self.program.as_ref().filter(|_| !has_stdio_items);
         let (mut scenarios, mut parts) = (BTreeMap::new(), BTreeMap::new());
         for item in &suite.items {
-            if item.is_part() {
-                parts.insert(item.id.clone(), self.part(&suite, item, depth)?);
+            if item.is_sub_suite() {
+                parts.insert(
+                    item.id.clone(),
+                    self.build_part_request(&suite, item, depth)?,
+                );
             } else if let ItemKind::Cluster(cluster) = &item.kind {
-                let mut scenario = cluster::load(&cluster.scenario, &cluster.more)?;
-                if let Some(program) = replaces {
-                    cluster::run_instead(&mut scenario, program)?;
+                let mut scenario = cluster::load_scenario(&cluster.scenario, &cluster.more)?;
+                if let Some(program) = replacement {
+                    cluster::override_background_program(&mut scenario, program)?;
                 }
                 scenarios.insert(item.id.clone(), scenario);
             }
         }
-        let needs_dir = |scenario: &Scenario| replaces.is_none() || scenario.has_foreground();
+        let needs_dir = |scenario: &Scenario| replacement.is_none() || scenario.has_foreground();
         if self.dir.is_none() && scenarios.values().any(needs_dir) {
-            return Err(no_dir(&suite, replaces.is_some()));
+            return Err(missing_dir_error(&suite, replacement.is_some()));
         }
         Ok(GradeRequest {
             suite,
             program: self.program.clone(),
-            replaces: replaces.is_some(),
-            programs: self
+            replaces_cluster_programs: replacement.is_some(),
+            programs_dir: self
                 .dir
                 .clone()
                 .filter(|_| !scenarios.is_empty() || !parts.is_empty()),
@@ -177,10 +191,15 @@ impl Subject {
         })
     }
 
-    /// The grading of an item that is a suite, or has a program of its own.
-    fn part(&self, suite: &Suite, item: &Item, depth: usize) -> Result<GradeRequest, Failure> {
+    /// Builds the request for an item that is a nested suite or has its own program.
+    fn build_part_request(
+        &self,
+        suite: &Suite,
+        item: &Item,
+        depth: usize,
+    ) -> Result<GradeRequest, CliError> {
         let inner = match &item.kind {
-            ItemKind::Suite(name) => chosen(load(name)?, &[])?,
+            ItemKind::Suite(name) => select_items(load(name)?, &[])?,
             _ => Suite {
                 items: vec![Item {
                     program: None,
@@ -189,14 +208,14 @@ impl Subject {
                 ..suite.clone()
             },
         };
-        let mut subject = self.clone();
+        let mut target = self.clone();
         if let Some(program) = &item.program {
             let path = self.dir.as_deref().unwrap_or(Path::new(".")).join(program);
             let wants_dir = inner
                 .items
                 .iter()
                 .all(|item| is_cluster(item) || item.program.is_some());
-            // Through a link it counts as missing.
+            // Treat a symlink that leaves the directory as a missing program.
             let is_inside = self
                 .dir
                 .iter()
@@ -207,21 +226,24 @@ impl Subject {
                 path.with_added_extension("(symlink outside the directory)")
             };
             match wants_dir && !path.is_file() {
-                true => (subject.program, subject.dir) = (None, Some(path)),
+                true => (target.program, target.dir) = (None, Some(path)),
                 false => {
-                    subject.program = Some(Program {
+                    target.program = Some(Program {
                         folder: self.dir.clone(),
                         ..Program::new(path, &[])
                     });
                 }
             }
         }
-        subject.nested(inner, depth + 1)
+        target.build_nested_request(inner, depth + 1)
     }
 }
 
-/// Applies `--lenient` and its relatives to every run of a grading, including nested suites.
-pub(super) fn apply(strictness: &Strictness, request: &mut GradeRequest) -> Result<(), Failure> {
+/// Applies the strictness flags to every run of a grading, including nested suites.
+pub(super) fn apply_strictness(
+    strictness: &Strictness,
+    request: &mut GradeRequest,
+) -> Result<(), CliError> {
     let (mut runs, mut pending) = (Vec::new(), vec![request]);
     while let Some(request) = pending.pop() {
         for item in &mut request.suite.items {
@@ -238,9 +260,9 @@ fn is_cluster(item: &Item) -> bool {
     matches!(item.kind, ItemKind::Cluster(_))
 }
 
-fn no_dir(suite: &Suite, replaces: bool) -> Failure {
+fn missing_dir_error(suite: &Suite, has_bin: bool) -> CliError {
     let name = &suite.name;
-    Failure::usage(match replaces {
+    CliError::usage(match has_bin {
         true => format!(
             "missing --dir DIR: {name} has foreground programs, which --bin does not replace. \
              Put each one in its own subdirectory of DIR."

@@ -1,128 +1,152 @@
-//! `splitbrain worker`, which only Splitbrain starts: one run of a campaign, or one submission.
+//! `splitbrain worker`: an internal command that executes one campaign run or grades one
+//! submission.
 
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use results::campaign::RunRecord;
 use results::document::GradeDocument;
-use results::outcome::Outcome;
-use results::quote::beginning;
-use results::run_dir::{PROGRAMS, VERDICT, WORKLOAD, read_json, remove_tree, write_json};
+use results::outcome::CommandOutcome;
+use results::quote::truncate_end;
+use results::run_dir::{
+    PROGRAMS_DIR, VERDICT_FILE, WORKLOAD_FILE, read_json, remove_tree, write_json,
+};
 use results::{Exit, VerdictDocument};
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::random::Seed;
 
-use super::Failure;
-use super::interrupt::Interrupts;
+use super::CliError;
+use super::interrupt::InterruptListener;
 use super::limit_flags::LimitFlags;
 use super::output::Output;
 use super::strictness::Strictness;
-use super::suite::{self, Subject};
-use crate::batch::{Recipe, Unusable, join_pool};
-use crate::grade::{grade, ungraded};
-use crate::report::{save_grade, save_page};
-use crate::run::{self, Clock, Place, RunRequest, grade_command, test_command};
-use crate::stop::Stops;
+use super::suite::{self, GradeTarget};
+use crate::batch::{BuildOptions, SubmissionError, init_worker};
+use crate::grade::{grade, placeholder_grade};
+use crate::report::{save_grade, save_html};
+use crate::run::{self, ClockMode, RunLocation, RunRequest, grade_command, test_command};
+use crate::stop::Cancellation;
 use crate::supervisor::Program;
 
 /// The input of a worker process.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Job {
-    /// Where its results go.
+    /// The output directory.
     pub(super) dir: PathBuf,
     pub(super) seed: Seed,
     /// The argument of `--seed`, whose notation is used in reports.
     pub(super) given_seed: Option<String>,
-    pub(super) clock: Clock,
+    pub(super) clock: ClockMode,
     pub(super) limits: LimitFlags,
     pub(super) task: Task,
 }
 
+/// The work that a job performs.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Task {
-    /// Its result is a [`RunRecord`], as far as the run tells it.
+    /// A campaign run. The result is a [`RunRecord`] with only the fields that the run determines.
     Run(Box<RunTask>),
-    /// Its result is a [`GradeDocument`].
+    /// The grading of a submission. The result is a [`GradeDocument`].
     Grade(Box<GradeTask>),
 }
 
+/// The parameters of one campaign run.
 #[derive(Serialize, Deserialize)]
 pub(super) struct RunTask {
     pub(super) program: Program,
     pub(super) options: RunOptions,
     pub(super) workload_text: Option<String>,
-    /// Whether it is meant to fail, so that a failure is nothing to look into.
+    /// Whether the run is expected to fail. Expected failures are not rerun or shrunk.
     pub(super) must_fail: bool,
+    /// Whether to shrink the run if it fails.
     pub(super) shrinks: bool,
 }
 
+/// The parameters for grading one submission.
 #[derive(Serialize, Deserialize)]
 pub(super) struct GradeTask {
     pub(super) suite: String,
     pub(super) items: Vec<String>,
     pub(super) submission: PathBuf,
-    pub(super) recipe: Recipe,
+    pub(super) recipe: BuildOptions,
     pub(super) args: Vec<String>,
     pub(super) verify: bool,
     pub(super) strictness: Strictness,
 }
 
-pub(super) fn run(command: i32, dir: &Path, output: &Output) -> Result<Exit, Failure> {
-    let _hold = join_pool(command, dir)?;
+/// Reads a job from stdin, executes it, and prints the result as JSON. `dir` is the results
+/// directory of the parent command.
+pub(super) fn run(parent_pid: i32, dir: &Path, output: &Output) -> Result<Exit, CliError> {
+    let _lock = init_worker(parent_pid, dir)?;
     let job: Job = serde_json::from_reader(std::io::stdin().lock())?;
     if let Some(text) = &job.given_seed {
-        results::seed::set_given(text);
+        results::seed::set_cli_arg(text);
     }
-    let (runtime, mut shrinks) = (super::runtime()?, None);
+    let (runtime, mut to_shrink) = (super::build_runtime()?, None);
     let mut hidden = vec![dir.to_owned()];
     if let Task::Grade(task) = &job.task {
         hidden.extend(task.submission.parent().map(Path::to_owned));
     }
-    job.limits.confine(&hidden)?;
-    let mut interrupts = runtime.block_on(async { Interrupts::listen(job.limits.budget()) })?;
+    job.limits.init_sandbox(&hidden)?;
+    let mut interrupts =
+        runtime.block_on(async { InterruptListener::install(job.limits.budget()) })?;
     let result = match &job.task {
-        Task::Grade(task) => {
-            serde_json::to_string(&runtime.block_on(job.grade(task, &mut interrupts.stops))?)?
-        }
+        Task::Grade(task) => serde_json::to_string(
+            &runtime.block_on(job.grade(task, &mut interrupts.cancellation))?,
+        )?,
         Task::Run(task) => {
-            let record = runtime.block_on(job.run(task, &mut interrupts.stops))?;
-            let is_worth_it = task.shrinks
+            let record = runtime.block_on(job.run(task, &mut interrupts.cancellation))?;
+            let should_shrink = task.shrinks
                 && !task.must_fail
                 && record.verdict == Verdict::Invalid
                 && !record.flaky;
-            shrinks = is_worth_it.then_some(&task.program);
+            to_shrink = should_shrink.then_some(&task.program);
             serde_json::to_string(&record)?
         }
     };
-    // What cannot be shrunk, such as a run in real time, is kept as it is.
-    let shrunk = |program| super::shrink::in_silence(&job.dir, program, &job.limits, output).ok();
-    match interrupts.exit().or_else(|| shrinks.and_then(shrunk)) {
+    // A run that cannot be shrunk, such as one in real time, is kept unchanged.
+    let try_shrink =
+        |program| super::shrink::run_quietly(&job.dir, program, &job.limits, output).ok();
+    match interrupts
+        .exit_code()
+        .or_else(|| to_shrink.and_then(try_shrink))
+    {
         Some(stopped @ (Exit::Interrupted | Exit::Terminated)) => Ok(stopped),
         _ => output.print(&result).map(|()| Exit::Valid),
     }
 }
 
 impl Job {
-    async fn run(&self, task: &RunTask, stops: &mut Stops) -> Result<RunRecord, Failure> {
-        let mut run = self.run_at(&self.dir, task, stops).await?;
+    /// Executes a campaign run. An unexpected failure is rerun once to detect flakiness. A passing
+    /// run keeps only its verdict and workload file.
+    async fn run(
+        &self,
+        task: &RunTask,
+        cancellation: &mut Cancellation,
+    ) -> Result<RunRecord, CliError> {
+        let mut run = self.run_or_reuse(&self.dir, task, cancellation).await?;
         let mut flaky = false;
         if run.verdict == Verdict::Invalid && !task.must_fail && !run.interrupted {
-            let again = self.dir.with_extension("again");
-            flaky = self.run_at(&again, task, stops).await?.verdict != Verdict::Invalid;
-            remove_tree(&again)?;
+            let rerun_dir = self.dir.with_extension("again");
+            flaky = self
+                .run_or_reuse(&rerun_dir, task, cancellation)
+                .await?
+                .verdict
+                != Verdict::Invalid;
+            remove_tree(&rerun_dir)?;
         }
         let is_valid = run.verdict == Verdict::Valid;
         if is_valid {
             run.replay = test_command(&task.program, self.seed, &task.options(), &self.dir);
-            write_json(&self.dir.join(VERDICT), &run)?;
+            write_json(&self.dir.join(VERDICT_FILE), &run)?;
             let files = self.dir.read_dir()?.flatten().map(|entry| entry.path());
             files
-                .filter(|file| !file.ends_with(VERDICT) && !file.ends_with(WORKLOAD))
+                .filter(|file| !file.ends_with(VERDICT_FILE) && !file.ends_with(WORKLOAD_FILE))
                 .try_for_each(|file| remove_tree(&file))?;
         } else if !task.must_fail {
-            // The verdict stands without its page, which `report` can make again.
-            let _ = save_page(&Outcome::of_run(&run));
+            // Best effort: `splitbrain report` can regenerate the HTML report.
+            let _ = save_html(&CommandOutcome::from_run(&run));
         }
         Ok(RunRecord {
             verdict: run.verdict,
@@ -131,7 +155,7 @@ impl Job {
             summary: if is_valid {
                 String::new()
             } else {
-                beginning(&run.summary, 400)
+                truncate_end(&run.summary, 400)
             },
             wall_ms: (run.stats.wall_s * 1e3) as u64,
             journal_hash: if run.replayable {
@@ -143,22 +167,23 @@ impl Job {
         })
     }
 
-    /// A run that ended before its campaign was killed is not done again.
-    async fn run_at(
+    /// Executes the run in `dir`, or reuses the verdict of a run that finished there before the
+    /// campaign was killed.
+    async fn run_or_reuse(
         &self,
         dir: &Path,
         task: &RunTask,
-        stops: &mut Stops,
-    ) -> Result<VerdictDocument, Failure> {
+        cancellation: &mut Cancellation,
+    ) -> Result<VerdictDocument, CliError> {
         if let Ok(
-            ended @ VerdictDocument {
+            finished @ VerdictDocument {
                 interrupted: false,
                 error: None,
                 ..
             },
-        ) = read_json(&dir.join(VERDICT))
+        ) = read_json(&dir.join(VERDICT_FILE))
         {
-            return Ok(ended);
+            return Ok(finished);
         }
         remove_tree(dir)?;
         let request = RunRequest {
@@ -166,17 +191,24 @@ impl Job {
             seed: self.seed,
             options: task.options(),
             clock: self.clock,
-            place: Place::At(dir.to_owned()),
+            location: RunLocation::Exact(dir.to_owned()),
             verify: false,
         };
-        Ok(run::run(&request, &mut |_| {}, stops).await?)
+        Ok(run::run(&request, &mut |_| {}, cancellation).await?)
     }
 
-    async fn grade(&self, task: &GradeTask, stops: &mut Stops) -> Result<GradeDocument, Failure> {
-        let suite = suite::chosen(suite::load(&task.suite)?, &task.items)?;
-        let copy = std::path::absolute(self.dir.join(PROGRAMS))?;
-        std::fs::write(copy.with_added_extension(crate::confine::HANDED_IN), "")?;
-        let mut subject = Subject {
+    async fn grade(
+        &self,
+        task: &GradeTask,
+        cancellation: &mut Cancellation,
+    ) -> Result<GradeDocument, CliError> {
+        let suite = suite::select_items(suite::load(&task.suite)?, &task.items)?;
+        let copy = std::path::absolute(self.dir.join(PROGRAMS_DIR))?;
+        std::fs::write(
+            copy.with_added_extension(crate::confine::SUBMISSION_MARKER_EXTENSION),
+            "",
+        )?;
+        let mut target = GradeTarget {
             program: None,
             dir: Some(copy.clone()),
             seed: self.seed,
@@ -184,29 +216,29 @@ impl Job {
             verify: task.verify,
         };
         let prepare = async {
-            task.recipe.copy(&task.submission, &copy).await?;
-            // Clusters, and items that name their programs, take the folder as it is.
-            if task.submission.is_file() || subject.request(suite.clone()).is_err() {
-                let program = subject
+            task.recipe.copy_and_build(&task.submission, &copy).await?;
+            // Clusters, and items that name their programs, use the directory directly.
+            if task.submission.is_file() || target.build_request(suite.clone()).is_err() {
+                let program = target
                     .program
-                    .insert(task.recipe.program(&task.submission, &copy).await?);
+                    .insert(task.recipe.prepare_program(&task.submission, &copy).await?);
                 program.args.extend(task.args.clone());
             }
             Ok(())
         };
-        let prepared: Result<(), Unusable> = tokio::select! {
+        let prepared: Result<(), SubmissionError> = tokio::select! {
             prepared = prepare => prepared,
-            cause = stops.next() => return Err(Failure::new(Exit::Terminated, cause.to_string())),
+            cause = cancellation.cancelled() => return Err(CliError::new(Exit::Terminated, cause.to_string())),
         };
         let document = match prepared {
-            Err(why) => ungraded(&suite, why.verdict(), why.cause, &why.note),
+            Err(error) => placeholder_grade(&suite, error.verdict(), error.kind, &error.message),
             Ok(()) => {
-                let mut request = subject.request(suite)?;
-                suite::apply(&task.strictness, &mut request)?;
+                let mut request = target.build_request(suite)?;
+                suite::apply_strictness(&task.strictness, &mut request)?;
                 request.dir.clone_from(&self.dir);
                 request.replay = grade_command(
                     request.program.as_ref(),
-                    request.programs.as_deref(),
+                    request.programs_dir.as_deref(),
                     self.seed,
                     &task.suite,
                     &task.items,
@@ -214,11 +246,11 @@ impl Job {
                 );
                 GradeDocument {
                     bin: vec![task.submission.display().to_string()],
-                    ..grade(&request, &mut (), stops).await
+                    ..grade(&request, &mut (), cancellation).await
                 }
             }
         };
-        // The points stand without their pages.
+        // Best effort: the score does not depend on the saved reports.
         let _ = save_grade(&self.dir, &document);
         Ok(document)
     }

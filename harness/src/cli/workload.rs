@@ -1,4 +1,4 @@
-//! Workloads by their names, or by the files that describe them.
+//! Finds workloads by name or path, and formats their descriptions.
 
 use std::path::Path;
 
@@ -6,31 +6,31 @@ use results::Exit;
 use workloads::{Requirement, Workload, load_workload, workload_by_name};
 
 use super::output::Output;
-use super::{Failure, names};
+use super::{CliError, names};
 
-/// The workload of this name, or in this file, whose path begins at `base`.
-pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, Failure> {
+/// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
+pub(super) fn find(base: &Path, name: &str) -> Result<&'static Workload, CliError> {
     if !name.ends_with(".toml") {
-        return workload_by_name(name).map_err(Failure::usage);
+        return workload_by_name(name).map_err(CliError::usage);
     }
     let text = std::fs::read_to_string(base.join(name));
-    let text = text.map_err(|e| Failure::new(Exit::NoInput, format!("{name}: {e}")))?;
-    let broken = |errors| Failure::invalid_file("workload", name, &errors);
-    load_workload(name, &text).map_err(broken)
+    let text = text.map_err(|e| CliError::new(Exit::NoInput, format!("{name}: {e}")))?;
+    let invalid_file = |errors| CliError::invalid_file("workload", name, &errors);
+    load_workload(name, &text).map_err(invalid_file)
 }
 
-/// Finds a workload that is named on the command line, where a suite's name may stand for it.
-pub(super) fn from_argument(name: &str) -> Result<&'static Workload, Failure> {
-    find(Path::new(""), names::workload(name))
-        .map_err(|failure| names::wrong_kind(name, "workload").unwrap_or(failure))
+/// Finds a workload that is named on the command line. A suite's name is accepted as an alias.
+pub(super) fn from_argument(name: &str) -> Result<&'static Workload, CliError> {
+    find(Path::new(""), names::resolve_workload(name))
+        .map_err(|failure| names::wrong_kind_error(name, "workload").unwrap_or(failure))
 }
 
-/// Every request and its answers, by example.
-pub(super) fn messages(workload: &Workload, output: &Output) -> String {
+/// Formats an example of every request and its responses.
+pub(super) fn format_messages(workload: &Workload, output: &Output) -> String {
     let mut text = String::new();
     for rpc in workload.rpcs() {
         if !rpc.doc.is_empty() {
-            text += &output.paragraph(&rpc.doc);
+            text += &output.wrap(&rpc.doc);
         }
         text += &format!("  request  {}\n", rpc.request);
         for (meaning, reply) in &rpc.replies {
@@ -42,34 +42,35 @@ pub(super) fn messages(workload: &Workload, output: &Output) -> String {
 }
 
 /// Lists the requirements, each with the name of its check. Empty if the workload has none.
-fn requirements(workload: &Workload, output: &Output) -> String {
+fn format_requirements(workload: &Workload, output: &Output) -> String {
     if workload.requirements.is_empty() {
         return String::new();
     }
     let mut text = "Requirements (these must also hold under injected faults):\n\n".to_owned();
     for Requirement {
-        text: promise,
+        text: requirement,
         check,
         ..
     } in &workload.requirements
     {
-        text += &output.paragraph(&format!("- {promise} (check: {check})"));
+        text += &output.wrap(&format!("- {requirement} (check: {check})"));
     }
     if workload.availability.threshold > 0.0 && !workload.availability.under_faults {
         let rule = "- Without faults, every node must complete nearly all requests of each type.";
-        text += &output.paragraph(&format!("{rule} (check: availability)"));
+        text += &output.wrap(&format!("{rule} (check: availability)"));
     }
     text + "\n"
 }
 
-/// The whole task: what it is, its messages, and what is judged.
-pub(super) fn task(workload: &Workload, output: &Output) -> String {
+/// Formats the full specification of a workload: its description, requirements, messages and
+/// checks.
+pub(super) fn format_spec(workload: &Workload, output: &Output) -> String {
     let mut text = format!("{}\n\n", workload.title);
     if !workload.doc.is_empty() {
-        text += &format!("{}\n", output.paragraph(workload.doc));
+        text += &format!("{}\n", output.wrap(workload.doc));
     }
-    text += &requirements(workload, output);
-    text += &messages(workload, output);
+    text += &format_requirements(workload, output);
+    text += &format_messages(workload, output);
     if workload.rpcs().iter().any(|rpc| rpc.replies.len() > 1) {
         text += "If a response matches several patterns, the most specific one applies.\n\n";
     }
@@ -77,11 +78,11 @@ pub(super) fn task(workload: &Workload, output: &Output) -> String {
     for check in &workload.checks {
         text += &format!(
             "\n{}",
-            output.paragraph(&format!("{}: {}", check.name, check.doc))
+            output.wrap(&format!("{}: {}", check.name, check.doc))
         );
         text.extend(
             check
-                .messages()
+                .message_patterns()
                 .iter()
                 .map(|message| format!("  {message}\n")),
         );
@@ -89,16 +90,16 @@ pub(super) fn task(workload: &Workload, output: &Output) -> String {
     text
 }
 
-/// Prints the task, and the command that tries a program.
-pub(super) fn show(workload: &Workload, output: &Output) -> Result<Exit, Failure> {
+/// Prints the specification of a workload, and the command that tests a program against it.
+pub(super) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, CliError> {
     let command = if workload.is_http() {
         "cluster"
     } else {
         "test -w"
     };
-    let (task, name) = (task(workload, output), &workload.options.workload);
+    let (spec, name) = (format_spec(workload, output), &workload.options.workload);
     output.print(&format!(
-        "{task}\nTo test a program:\n\n  splitbrain {command} {name} --bin PROGRAM\n"
+        "{spec}\nTo test a program:\n\n  splitbrain {command} {name} --bin PROGRAM\n"
     ))?;
     Ok(Exit::Valid)
 }

@@ -1,41 +1,43 @@
-//! What a scenario demands, looked at.
+//! Evaluates the checks of a scenario.
 
 use std::io::{self, Read};
 use std::path::Path;
 
 use checker::run::display_text;
 use checker::run::{Anomaly, CheckResult};
-use workloads::scenario::{Check, Expected, Subject, Traffic};
+use workloads::scenario::{Check, CheckTarget, ExpectedText, TrafficCondition};
 
-use super::document::REQUIRED;
-use super::members::{Member, State};
-use super::probe::get;
-use crate::supervisor::{End, ExitStatus};
+use super::document::REQUIRED_KEY;
+use super::members::{Member, MemberState};
+use super::probe::http_get;
+use crate::supervisor::{ExitStatus, ExitSummary};
 
-/// Files that are longer are not compared.
-const MOST_BYTES: u64 = 256 << 20;
+/// Maximum size of a file that a check reads.
+const MAX_FILE_BYTES: u64 = 256 << 20;
 
-/// What can be seen of a program.
-pub(super) struct Seen<'a> {
+/// A snapshot of the state of a program, for evaluating checks.
+pub(super) struct MemberSnapshot<'a> {
     name: &'a str,
     directory: &'a str,
-    state: State,
+    state: MemberState,
     port: u16,
-    /// How it ended, if not well.
-    crash: Option<End>,
+    /// The exit details, if the program crashed.
+    crash: Option<ExitSummary>,
 }
 
-impl<'a> Seen<'a> {
-    /// A program as it is now.
-    pub(super) fn of(member: &Member<'a>) -> Self {
+impl<'a> MemberSnapshot<'a> {
+    /// Captures the current state of `member`.
+    pub(super) fn new(member: &Member<'a>) -> Self {
         Self {
             name: &member.process.name,
             directory: &member.process.dir,
             state: member.state.clone(),
             port: member.ports.first().copied().unwrap_or_default(),
             crash: match &member.state {
-                State::Ended(exit) if exit.status.is_bad() && !exit.by_harness => {
-                    Some(End::of(exit.status, &member.stderr().0))
+                MemberState::Exited(exit)
+                    if exit.status.is_failure() && !exit.killed_by_harness =>
+                {
+                    Some(ExitSummary::new(exit.status, &member.stderr_tail().0))
                 }
                 _ => None,
             },
@@ -48,12 +50,15 @@ impl<'a> Seen<'a> {
 pub(super) async fn evaluate(
     check: &Check,
     programs: &Path,
-    seen: &[Seen<'_>],
-    traffic: &[&Traffic],
+    members: &[MemberSnapshot<'_>],
+    traffic: &[&TrafficCondition],
 ) -> Result<(), (&'static str, String)> {
-    let (kind, message) = match (look(check, programs, seen, traffic).await, check.is_negated) {
+    let (kind, message) = match (
+        evaluate_subject(check, programs, members, traffic).await,
+        check.is_negated,
+    ) {
         (Ok(()), false) | (Err(_), true) => return Ok(()),
-        (Ok(()), true) => ("forbidden-outcome", forbidden(&check.subject)),
+        (Ok(()), true) => ("forbidden-outcome", describe_forbidden(&check.target)),
         (Err(failure), false) => failure,
     };
     match &check.explanation {
@@ -63,11 +68,11 @@ pub(super) async fn evaluate(
 }
 
 /// Describes the subject of a negated check that holds.
-fn forbidden(subject: &Subject) -> String {
+fn describe_forbidden(subject: &CheckTarget) -> String {
     let outcome = match subject {
-        Subject::File { path, expected } => format!("{path} has {}", expected.describe()),
-        Subject::Exit { process, code } => format!("{process} exited with code {code}"),
-        Subject::Http {
+        CheckTarget::File { path, expected } => format!("{path} has {}", expected.describe()),
+        CheckTarget::Exit { process, code } => format!("{process} exited with code {code}"),
+        CheckTarget::Http {
             process,
             path,
             status,
@@ -79,52 +84,65 @@ fn forbidden(subject: &Subject) -> String {
             let body = body.unwrap_or_default();
             format!("GET {path} on {process} returned status {status}{body}")
         }
-        Subject::Traffic(all) => {
-            checker::listed(&all.iter().map(ToString::to_string).collect::<Vec<_>>())
+        CheckTarget::Traffic(all) => {
+            checker::format_list(&all.iter().map(ToString::to_string).collect::<Vec<_>>())
         }
     };
     format!("Forbidden outcome: {outcome}.")
 }
 
-/// Whether a check holds now; if not, the kind of anomaly and what is wrong.
-async fn look(
+/// Evaluates a check, ignoring negation. The error is the kind of anomaly and its message.
+async fn evaluate_subject(
     check: &Check,
     programs: &Path,
-    seen: &[Seen<'_>],
-    traffic: &[&Traffic],
+    members: &[MemberSnapshot<'_>],
+    traffic: &[&TrafficCondition],
 ) -> Result<(), (&'static str, String)> {
-    let member = |name: &str| seen.iter().find(|member| member.name == name);
-    match &check.subject {
-        Subject::File { path, expected } => {
-            let found = file(programs, path, expected);
-            found.map_err(|(kind, what)| (kind, why(kind, what, path, seen)))
+    let member = |name: &str| members.iter().find(|member| member.name == name);
+    match &check.target {
+        CheckTarget::File { path, expected } => {
+            let result = check_file(programs, path, expected);
+            result.map_err(|(kind, message)| {
+                (kind, explain_missing_file(kind, message, path, members))
+            })
         }
-        Subject::Exit { process, code } => {
+        CheckTarget::Exit { process, code } => {
             let state = member(process).map(|member| &member.state);
-            exit(process, state, *code).map_err(|what| ("wrong-exit", what))
+            check_exit(process, state, *code).map_err(|message| ("wrong-exit", message))
         }
-        Subject::Http {
+        CheckTarget::Http {
             process,
             path,
             status,
             expected,
         } => {
             let port = member(process).map(|member| member.port);
-            let wrong = |what| ("wrong-answer", format!("GET {path} on {process}: {what}"));
-            let answer = get(port.unwrap_or_default(), path).await.map_err(wrong)?;
-            answered(&answer, *status, expected.as_ref()).map_err(wrong)
+            let to_failure = |message| {
+                (
+                    "wrong-answer",
+                    format!("GET {path} on {process}: {message}"),
+                )
+            };
+            let response = http_get(port.unwrap_or_default(), path)
+                .await
+                .map_err(to_failure)?;
+            check_response(&response, *status, expected.as_ref()).map_err(to_failure)
         }
-        Subject::Traffic(all) => match all.iter().find(|wanted| !traffic.contains(wanted)) {
+        CheckTarget::Traffic(all) => match all.iter().find(|wanted| !traffic.contains(wanted)) {
             Some(missing) => Err(("no-traffic", format!("No {missing} crossed a link."))),
             None => Ok(()),
         },
     }
 }
 
-fn file(programs: &Path, name: &str, expected: &Expected) -> Result<(), (&'static str, String)> {
-    match read_whole(programs, name) {
+fn check_file(
+    programs: &Path,
+    name: &str,
+    expected: &ExpectedText,
+) -> Result<(), (&'static str, String)> {
+    match read_output_file(programs, name) {
         Ok(bytes) => expected
-            .judge(&String::from_utf8_lossy(&bytes))
+            .check(&String::from_utf8_lossy(&bytes))
             .map_err(|mismatch| ("wrong-file", format!("{name}: {mismatch}."))),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             Err(("no-file", format!("{name} was not created.")))
@@ -133,92 +151,109 @@ fn file(programs: &Path, name: &str, expected: &Expected) -> Result<(), (&'stati
     }
 }
 
-/// Reads a file that a program wrote.
-fn read_whole(programs: &Path, name: &str) -> io::Result<Vec<u8>> {
+/// Reads a file that a program wrote. Rejects symlinks that point outside `programs`.
+fn read_output_file(programs: &Path, name: &str) -> io::Result<Vec<u8>> {
     let (path, mut bytes) = (programs.join(name), Vec::new());
     if !crate::confine::is_within(&path, programs) {
         return Err(io::Error::other(
             "a symbolic link points outside the directory",
         ));
     }
-    results::run_dir::open_regular(&path, MOST_BYTES)?
-        .take(MOST_BYTES)
+    results::run_dir::open_regular_file(&path, MAX_FILE_BYTES)?
+        .take(MAX_FILE_BYTES)
         .read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-/// Why there is no file: the program that should have written it crashed before.
-fn why(kind: &str, what: String, path: &str, seen: &[Seen<'_>]) -> String {
-    let is_below = |member: &&Seen<'_>| Path::new(path).starts_with(member.directory);
-    let crashed = seen.iter().find(|m| m.crash.is_some() && is_below(m));
+/// Attributes a missing file to a crash of the program in whose directory it should be. Returns
+/// `message` unchanged in all other cases.
+fn explain_missing_file(
+    kind: &str,
+    message: String,
+    path: &str,
+    members: &[MemberSnapshot<'_>],
+) -> String {
+    let owns_path = |member: &&MemberSnapshot<'_>| Path::new(path).starts_with(member.directory);
+    let crashed = members.iter().find(|m| m.crash.is_some() && owns_path(m));
     let end = crashed.and_then(|member| Some((member.name, member.crash.as_ref()?)));
     match end {
-        Some((name, End { how, error })) if kind == "no-file" => {
+        Some((
+            name,
+            ExitSummary {
+                description: how,
+                error,
+            },
+        )) if kind == "no-file" => {
             let error = error
                 .as_ref()
                 .map_or(String::new(), |error| format!("{}. ", display_text(error)));
             let how = display_text(how);
             format!("{error}{name} exited with {how} before writing {path}.")
         }
-        _ => what,
+        _ => message,
     }
 }
 
-fn exit(process: &str, state: Option<&State>, wanted: i32) -> Result<(), String> {
+fn check_exit(process: &str, state: Option<&MemberState>, expected: i32) -> Result<(), String> {
     match state {
-        Some(State::Ended(exit)) => match exit.status {
-            ExitStatus::Code(code) if code == wanted => Ok(()),
+        Some(MemberState::Exited(exit)) => match exit.status {
+            ExitStatus::Code(code) if code == expected => Ok(()),
             ExitStatus::Code(code) => Err(format!(
-                "{process} exited with code {code}, expected {wanted}."
+                "{process} exited with code {code}, expected {expected}."
             )),
-            _ if exit.by_harness => Err(format!("{process} did not exit before its timeout.")),
+            _ if exit.killed_by_harness => {
+                Err(format!("{process} did not exit before its timeout."))
+            }
             ExitStatus::Signal(signal) => Err(format!("{process} was killed by signal {signal}.")),
-            ExitStatus::Unknown | ExitStatus::Spent(_) => {
+            ExitStatus::Unknown | ExitStatus::CpuLimitExceeded(_) => {
                 Err(format!("The exit status of {process} is unknown."))
             }
         },
-        Some(State::NotStarted(why)) => Err(format!(
+        Some(MemberState::StartFailed(reason)) => Err(format!(
             "{process} could not be started: {}.",
-            display_text(why)
+            display_text(reason)
         )),
-        Some(State::Waiting) | None => Err(format!("{process} was not run.")),
+        Some(MemberState::Waiting) | None => Err(format!("{process} was not run.")),
         Some(_) => Err(format!("{process} is still running.")),
     }
 }
 
-fn answered(
+fn check_response(
     (status, body): &(u16, String),
-    wanted: u16,
-    expected: Option<&Expected>,
+    expected_status: u16,
+    expected: Option<&ExpectedText>,
 ) -> Result<(), String> {
-    if *status != wanted {
-        return Err(format!("returned status {status}, expected {wanted}."));
+    if *status != expected_status {
+        return Err(format!(
+            "returned status {status}, expected {expected_status}."
+        ));
     }
-    let judged = expected.map_or(Ok(()), |expected| expected.judge(body));
-    judged.map_err(|mismatch| format!("{mismatch}."))
+    let result = expected.map_or(Ok(()), |expected| expected.check(body));
+    result.map_err(|mismatch| format!("{mismatch}."))
 }
 
-/// The result of a check, with its points.
-pub(super) fn result(
+/// Converts the outcome of a check to a result with its points. `None` means that the check never
+/// ran.
+pub(super) fn to_check_result(
     check: &Check,
-    held: Option<Result<(), (&'static str, String)>>,
+    outcome: Option<Result<(), (&'static str, String)>>,
 ) -> CheckResult {
-    let (points, result) = match held {
+    let (points, result) = match outcome {
         None => {
-            let what = "The run was stopped before this check ran.";
-            (0, CheckResult::unknown(&check.name, what))
+            let message = "The run was stopped before this check ran.";
+            (0, CheckResult::unknown(&check.name, message))
         }
         Some(Ok(())) => (check.points, CheckResult::valid(&check.name, "Passed.")),
-        Some(Err((kind, what))) => {
-            let anomaly = Anomaly::new(kind, what.clone());
-            (0, CheckResult::invalid(&check.name, what, vec![anomaly]))
+        Some(Err((kind, message))) => {
+            let anomaly = Anomaly::new(kind, message.clone());
+            (0, CheckResult::invalid(&check.name, message, vec![anomaly]))
         }
     };
     let result = result
-        .with_figure("points", points)
-        .with_figure("max_points", check.points);
+        .with_stat("points", points)
+        .with_stat("max_points", check.points);
     match check.is_required {
-        true => result.with_figure(REQUIRED, true),
+        true => result.with_stat(REQUIRED_KEY, true),
         false => result,
     }
 }
@@ -228,10 +263,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_never_ends_is_not_read() {
-        let contains = Expected::Contains("x".to_owned());
-        let (kind, what) = file(Path::new("/dev"), "zero", &contains).expect_err("no file");
+    fn rejects_device_files() {
+        let contains = ExpectedText::Contains("x".to_owned());
+        let (kind, message) =
+            check_file(Path::new("/dev"), "zero", &contains).expect_err("not a file");
         assert_eq!(kind, "no-file");
-        assert_eq!(what, "Cannot read zero: it is not a regular file.");
+        assert_eq!(message, "Cannot read zero: it is not a regular file.");
     }
 }

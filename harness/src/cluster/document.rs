@@ -1,71 +1,83 @@
-//! The verdict document of a cluster.
+//! Builds the verdict document of a cluster run.
 
 use checker::Verdict;
 use checker::run::CheckResult;
 use results::document::{MessageCounts, NodeReport, Stats};
-use results::run_dir::SCENARIO;
+use results::run_dir::SCENARIO_FILE;
 use results::{RunDir, VerdictDocument};
 
-use super::journal::Counts;
-use super::members::{Member, State};
+use super::journal::TrafficCounts;
+use super::members::{Member, MemberState};
 use super::request::ClusterRequest;
-use crate::drive::real::exit_of;
-use crate::run::{Finished, again_command, judged, program_words, quoted, save};
-use crate::stop::Cause;
+use crate::drive::real::to_node_exit;
+use crate::run::{
+    RecordingSummary, base_verdict, program_argv, rerun_command, save_verdict, shell_quote,
+};
+use crate::stop::StopReason;
 
-/// The check that is there when faults never began.
-pub(super) const FAULTS: &str = "faults";
-/// The figure that marks a check without which a run earns no points.
-pub(super) const REQUIRED: &str = "required";
+/// Name of the check that is added when a planned fault never started.
+pub(super) const FAULTS_CHECK: &str = "faults";
+/// Key of the statistic that marks a check as required. A run earns no points unless all required
+/// checks pass.
+pub(super) const REQUIRED_KEY: &str = "required";
 
-/// How a run of a cluster ended.
-pub(super) struct End {
+/// The results that are collected when a cluster shuts down.
+pub(super) struct ClusterOutcome {
     pub(super) checks: Vec<CheckResult>,
     pub(super) nodes: Vec<NodeReport>,
-    pub(super) finished: Finished,
-    pub(super) counts: Counts,
-    /// What clients of the harness did.
+    pub(super) finished: RecordingSummary,
+    pub(super) counts: TrafficCounts,
+    /// Statistics of the harness's clients.
     pub(super) stats: Stats,
-    /// What ended it before its time.
-    pub(super) cause: Option<Cause>,
+    /// The reason why the run stopped early, if it did.
+    pub(super) stop_reason: Option<StopReason>,
     pub(super) wall_s: f64,
 }
 
-/// Makes the document and writes it. What cannot be read or written stands in it.
-pub(super) fn write(request: &ClusterRequest<'_>, directory: &RunDir, end: End) -> VerdictDocument {
+/// Builds the verdict document and saves it. I/O errors are recorded in the document.
+pub(super) fn write_verdict(
+    request: &ClusterRequest<'_>,
+    directory: &RunDir,
+    outcome: ClusterOutcome,
+) -> VerdictDocument {
     let mut document = VerdictDocument {
         workload: request.scenario.name.clone(),
-        bin: subject(request),
+        bin: describe_target(request),
         seed: request.seed.to_string(),
         level_why: vec!["TCP clusters do not support virtual time".to_owned()],
-        confinement: crate::confine::confinement(true),
+        confinement: crate::confine::current_confinement(true),
         replay: cluster_command(request, directory),
         stats: Stats {
-            messages: messages(&end.counts, end.stats.ops.invoked),
-            links: Some(end.counts.links),
-            wall_s: end.wall_s,
-            ..end.stats
+            messages: message_counts(&outcome.counts, outcome.stats.ops.invoked),
+            links: Some(outcome.counts.links),
+            wall_s: outcome.wall_s,
+            ..outcome.stats
         },
-        nodes: end.nodes,
-        ..judged(directory, end.checks, end.finished, end.cause.as_ref())
+        nodes: outcome.nodes,
+        ..base_verdict(
+            directory,
+            outcome.checks,
+            outcome.finished,
+            outcome.stop_reason.as_ref(),
+        )
     };
-    save(&mut document, directory);
+    save_verdict(&mut document, directory);
     document
 }
 
-/// What was tested: the program, or where the programs are.
-fn subject(request: &ClusterRequest<'_>) -> Vec<String> {
+/// Returns the command line of the program under test, or else the directory of the programs.
+fn describe_target(request: &ClusterRequest<'_>) -> Vec<String> {
     match (&request.program, &request.dir) {
-        (Some(program), _) => program_words(program),
+        (Some(program), _) => program_argv(program),
         (None, dir) => dir.iter().map(|dir| dir.to_string_lossy().into()).collect(),
     }
 }
 
-fn messages(counts: &Counts, ops: u64) -> MessageCounts {
-    let servers = counts.messages - counts.of_clients;
+fn message_counts(counts: &TrafficCounts, ops: u64) -> MessageCounts {
+    let servers = counts.messages - counts.client_messages;
     MessageCounts {
         all: counts.messages,
-        clients: counts.of_clients,
+        clients: counts.client_messages,
         servers,
         dropped: counts.links.lost,
         per_op: match ops {
@@ -75,50 +87,51 @@ fn messages(counts: &Counts, ops: u64) -> MessageCounts {
     }
 }
 
-/// `splitbrain cluster ...` with the same seed, and with the scenario as it was: a suite may have
-/// added to it.
+/// Returns the `splitbrain cluster` command that reruns with the same seed. Refers to the saved
+/// copy of the scenario, because a suite may have extended the original.
 fn cluster_command(request: &ClusterRequest<'_>, directory: &RunDir) -> String {
-    let scenario = directory.path().join(SCENARIO);
+    let scenario = directory.path().join(SCENARIO_FILE);
     let scenario = scenario.to_string_lossy();
-    again_command(
-        ("cluster", &quoted(&scenario)),
+    rerun_command(
+        ("cluster", &shell_quote(&scenario)),
         request.program.as_ref(),
         request.dir.as_deref(),
         request.seed,
     )
 }
 
-/// What became of a program.
-pub(super) fn report(member: &Member<'_>) -> NodeReport {
-    let (stderr_tail, stderr_truncated) = member.stderr();
+/// Returns the exit status, start count and stderr of a program.
+pub(super) fn node_report(member: &Member<'_>) -> NodeReport {
+    let (stderr_tail, stderr_truncated) = member.stderr_tail();
     let exit = match member.state {
-        State::Ended(exit) if !exit.by_harness => Some(exit_of(exit.status)),
+        MemberState::Exited(exit) if !exit.killed_by_harness => Some(to_node_exit(exit.status)),
         _ => None,
     };
     NodeReport {
         id: member.process.name.clone(),
         exit,
         starts: member.starts,
-        stderr: RunDir::stderr_name(&member.process.name),
+        stderr: RunDir::relative_stderr_path(&member.process.name),
         stderr_truncated,
         stderr_tail,
     }
 }
 
-/// The points of a run, and those that could be reached. There are none for a run in which a
-/// planned fault never began, or in which a required check did not pass.
+/// Returns the points that a cluster run earned, and the maximum possible.
+///
+/// The run earns no points if a planned fault never started or a required check did not pass.
 #[must_use]
-pub fn points_of(document: &VerdictDocument) -> (u32, u32) {
+pub fn cluster_score(document: &VerdictDocument) -> (u32, u32) {
     let sum = |name: &str| {
-        let figures = document
+        let values = document
             .checks
             .iter()
             .filter_map(|check| check.figures.get(name)?.as_u64());
-        u32::try_from(figures.sum::<u64>()).unwrap_or(u32::MAX)
+        u32::try_from(values.sum::<u64>()).unwrap_or(u32::MAX)
     };
     let is_void = document.checks.iter().any(|check| {
-        let is_required = check.figures.contains_key(REQUIRED);
-        check.name == FAULTS || (is_required && check.verdict != Verdict::Valid)
+        let is_required = check.figures.contains_key(REQUIRED_KEY);
+        check.name == FAULTS_CHECK || (is_required && check.verdict != Verdict::Valid)
     });
     let points = if is_void { 0 } else { sum("points") };
     (points, sum("max_points"))

@@ -1,8 +1,8 @@
-//! What the last output of a program tells about why it does not run.
+//! Hints for common build and startup errors in the output of a program.
 
-/// What to do, as far as the output tells.
-pub(super) fn hint(output: &[String]) -> Option<&'static str> {
-    const KNOWN: &[(&str, &str)] = &[
+/// Returns the hint for the first known error pattern that occurs in `output`.
+pub(super) fn find_hint(output: &[String]) -> Option<&'static str> {
+    const PATTERNS: &[(&str, &str)] = &[
         (
             "go.mod file not found",
             "there is no go.mod in its directory: write one with `go mod init NAME`",
@@ -50,10 +50,10 @@ pub(super) fn hint(output: &[String]) -> Option<&'static str> {
         ),
         ("panic: ", "it panicked: see its output"),
     ];
-    let has = |words: &str| output.iter().any(|line| line.contains(words));
-    KNOWN
+    let contains = |pattern: &str| output.iter().any(|line| line.contains(pattern));
+    PATTERNS
         .iter()
-        .find(|(words, _)| has(words))
+        .find(|(pattern, _)| contains(pattern))
         .map(|(_, hint)| *hint)
 }
 
@@ -62,12 +62,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_students_meet_is_known() {
-        let of = |line: &str| hint(&[line.to_owned()]).unwrap_or("nothing");
+    fn recognizes_common_errors() {
+        let hint_for = |line: &str| find_hint(&[line.to_owned()]).unwrap_or("nothing");
         let missing = "go: go.mod file not found in current directory or any parent directory";
-        assert!(of(missing).contains("go mod init"));
-        assert!(of("./main.go:10:2: \"strconv\" imported and not used").contains("compile"));
-        assert!(of("listen tcp :8080: bind: address already in use").contains("PORT"));
-        assert_eq!(of("listening on 8080"), "nothing");
+        assert!(hint_for(missing).contains("go mod init"));
+        assert!(hint_for("./main.go:10:2: \"strconv\" imported and not used").contains("compile"));
+        assert!(hint_for("listen tcp :8080: bind: address already in use").contains("PORT"));
+        assert_eq!(hint_for("listening on 8080"), "nothing");
     }
 }

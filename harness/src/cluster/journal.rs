@@ -1,7 +1,7 @@
-//! Links and programs in the journal of a run.
+//! Records link and process events in the journal of a cluster run.
 //!
-//! A connection, a request and a response are messages: sent by one program, delivered to another
-//! one or dropped. A connection is delivered when it has ended as both wanted.
+//! Connections, requests and responses are all recorded as messages, which are sent and then either
+//! delivered or dropped. A connection counts as delivered when it closes cleanly.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,120 +10,119 @@ use std::time::Duration;
 use results::document::LinkCounts;
 use results::run_dir::{JournalEvent, JournalLine, JournalWriter, RunDirError};
 use serde_json::{Value, json};
-use workloads::scenario::Loss;
+use workloads::scenario::FailureMode;
 
-use crate::links::{Broken, Head, HttpMessage, LinkEvent, LinkEventKind, Side};
+use crate::links::{AbortReason, HttpMessage, LinkEvent, LinkEventKind, Side, StartLine};
 
-/// Which message of a connection: its side and number, or the connection itself.
-type Part = Option<(Side, u64)>;
+/// The sender and sequence number of an HTTP message on a connection, or `None` for the connection
+/// itself.
+type MessageSlot = Option<(Side, u64)>;
 
-/// Writes the journal of a cluster.
+/// The journal writer of a cluster run.
 pub(super) struct Journal {
     writer: JournalWriter,
-    /// By link: the client and the server of its connections.
+    /// The names of the client and the server of each link.
     links: Vec<(String, String)>,
-    /// What has not arrived, by link, connection and part.
-    under_way: BTreeMap<(usize, u64, Part), u64>,
-    /// From this link on they are those of clients, whose messages are remembered.
-    first_of_clients: usize,
-    /// By connection of a client: its request and the answer.
-    of_connections: BTreeMap<(usize, u64), [Option<u64>; 2]>,
+    /// The IDs of the messages in flight, by link, connection and slot.
+    in_flight: BTreeMap<(usize, u64, MessageSlot), u64>,
+    /// Index of the first link of the harness's clients. All later links are client links too.
+    first_client_link: usize,
+    /// The IDs of the request and the response on each client connection.
+    client_message_ids: BTreeMap<(usize, u64), [Option<u64>; 2]>,
     next_id: u64,
-    pub(super) counts: Counts,
-    /// The first thing that could not be written; nothing is written after it.
-    pub(super) trouble: Option<RunDirError>,
+    pub(super) counts: TrafficCounts,
+    /// The first write error. Nothing is written after it.
+    pub(super) first_error: Option<RunDirError>,
 }
 
-/// What there was of messages.
+/// Message and connection counters of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Counts {
+pub(super) struct TrafficCounts {
     pub(super) messages: u64,
-    /// Those among them that clients of the harness sent or got.
-    pub(super) of_clients: u64,
-    /// All but the bytes, which the links count.
+    /// The number of those messages that the harness's clients sent or received.
+    pub(super) client_messages: u64,
+    /// Totals over all links. The links count bytes themselves, so `bytes` is only set at teardown.
     pub(super) links: LinkCounts,
 }
 
 impl Journal {
-    /// A journal of these links, of which the last `of_clients` are those of clients.
+    /// Creates a journal for `links`. The last `client_link_count` of them belong to the harness's
+    /// clients.
     pub(super) fn new(
         writer: JournalWriter,
         links: Vec<(String, String)>,
-        of_clients: usize,
+        client_link_count: usize,
     ) -> Self {
         Self {
             writer,
-            first_of_clients: links.len() - of_clients,
+            first_client_link: links.len() - client_link_count,
             links,
-            under_way: BTreeMap::new(),
-            of_connections: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
+            client_message_ids: BTreeMap::new(),
             next_id: 0,
-            counts: Counts::default(),
-            trouble: None,
+            counts: TrafficCounts::default(),
+            first_error: None,
         }
     }
 
     /// Records an event of a link. Returns the link's client and server if a response has arrived.
-    pub(super) fn take(&mut self, event: &LinkEvent) -> Option<(String, String)> {
-        let key = |part| (event.link, event.connection, part);
+    pub(super) fn on_link_event(&mut self, event: &LinkEvent) -> Option<(String, String)> {
+        let key = |slot| (event.link, event.connection, slot);
         let sent = JournalEvent::Send;
         let arrived = JournalEvent::Deliver;
         match &event.kind {
             LinkEventKind::Opened => {
                 self.counts.links.connections += 1;
-                self.send(
+                self.record_send(
                     event,
                     sent,
                     key(None),
-                    Side::Asks,
+                    Side::Client,
                     &json!({"type": "connection"}),
                 );
             }
             LinkEventKind::Sent(side, number, message) => {
                 self.counts.messages += 1;
-                self.counts.of_clients += u64::from(event.link >= self.first_of_clients);
+                self.counts.client_messages += u64::from(event.link >= self.first_client_link);
                 let links = &mut self.counts.links;
-                match message.head {
-                    Head::Request { .. } => links.requests += 1,
-                    // What only says that more will follow is no answer.
-                    Head::Response { status } => links.answers += u64::from(status >= 200),
+                match message.start_line {
+                    StartLine::Request { .. } => links.requests += 1,
+                    // Informational (1xx) responses are not counted.
+                    StartLine::Response { status } => links.answers += u64::from(status >= 200),
                 }
-                self.send(
+                self.record_send(
                     event,
                     sent,
                     key(Some((*side, *number))),
                     *side,
-                    &body(message),
+                    &message_to_json(message),
                 );
             }
-            LinkEventKind::Arrived(side, number) => {
-                let id = self.under_way.remove(&key(Some((*side, *number))));
-                self.end(event, arrived, id, *side, None);
-                if *side == Side::Answers {
+            LinkEventKind::Delivered(side, number) => {
+                let id = self.in_flight.remove(&key(Some((*side, *number))));
+                self.record_outcome(event, arrived, id, *side, None);
+                if *side == Side::Server {
                     return Some(self.links[event.link].clone());
                 }
             }
-            LinkEventKind::Closed { why, bytes } => self.closed(event, *why, *bytes),
+            LinkEventKind::Closed { reason: why, bytes } => self.on_closed(event, *why, *bytes),
         }
         None
     }
 
-    fn closed(&mut self, event: &LinkEvent, why: Option<Broken>, bytes: [u64; 2]) {
-        let first = (event.link, event.connection, Some((Side::Asks, 0)));
-        let last = (
-            event.link,
-            event.connection,
-            Some((Side::Answers, u64::MAX)),
-        );
-        let lost = self.under_way.extract_if(first..=last, |_, _| true);
-        let lost = lost.filter_map(|((.., part), id)| Some((id, part?.0)));
+    /// Records the end of a connection, and drops its messages that are still in flight.
+    fn on_closed(&mut self, event: &LinkEvent, failure: Option<AbortReason>, bytes: [u64; 2]) {
+        let first = (event.link, event.connection, Some((Side::Client, 0)));
+        let last = (event.link, event.connection, Some((Side::Server, u64::MAX)));
+        let lost = self.in_flight.extract_if(first..=last, |_, _| true);
+        let lost = lost.filter_map(|((.., slot), id)| Some((id, slot?.0)));
         let mut lost: Vec<(u64, Side)> = lost.collect();
         lost.sort_unstable_by_key(|(id, _)| *id);
-        self.counts.links.broken += u64::from(why.is_some());
-        let reason = why.map_or("the connection was closed", reason_of);
+        self.counts.links.broken += u64::from(failure.is_some());
+        let reason = failure.map_or("the connection was closed", drop_reason);
         for (id, side) in lost {
             self.counts.links.lost += 1;
-            self.end(
+            self.record_outcome(
                 event,
                 JournalEvent::Drop,
                 Some(id),
@@ -131,138 +130,141 @@ impl Journal {
                 Some(reason.to_owned()),
             );
         }
-        let connection = self.under_way.remove(&(event.link, event.connection, None));
-        let passed = format!("{} bytes there, {} back", bytes[0], bytes[1]);
-        let (how, why) = match why {
-            None => (JournalEvent::Deliver, passed),
+        let connection = self.in_flight.remove(&(event.link, event.connection, None));
+        let transferred = format!("{} bytes there, {} back", bytes[0], bytes[1]);
+        let (kind, detail) = match failure {
+            None => (JournalEvent::Deliver, transferred),
             Some(broken) => (
                 JournalEvent::Drop,
-                format!("{}; {passed}", reason_of(broken)),
+                format!("{}; {transferred}", drop_reason(broken)),
             ),
         };
-        self.end(event, how, connection, Side::Asks, Some(why));
+        self.record_outcome(event, kind, connection, Side::Client, Some(detail));
     }
 
-    fn send(
+    fn record_send(
         &mut self,
         event: &LinkEvent,
-        how: JournalEvent,
-        key: (usize, u64, Part),
+        kind: JournalEvent,
+        key: (usize, u64, MessageSlot),
         side: Side,
         body: &Value,
     ) {
         let id = self.next_id;
         self.next_id += 1;
-        self.under_way.insert(key, id);
+        self.in_flight.insert(key, id);
         if let (link, connection, Some((side, 0))) = key
-            && link >= self.first_of_clients
+            && link >= self.first_client_link
         {
-            self.of_connections.entry((link, connection)).or_default()[side as usize] = Some(id);
+            self.client_message_ids
+                .entry((link, connection))
+                .or_default()[side as usize] = Some(id);
         }
         let body = serde_json::value::to_raw_value(body).unwrap_or_default();
-        let (src, dest) = self.ends(event.link, side);
+        let (src, dest) = self.endpoints(event.link, side);
         self.write(&JournalLine {
             id: Some(id),
             src: Some(Cow::Owned(src)),
             dest: Some(Cow::Owned(dest)),
             body: Some(&body),
-            ..JournalLine::new(nanos(event.time), how)
+            ..JournalLine::new(to_nanos(event.time), kind)
         });
     }
 
-    fn end(
+    /// Records that a message was delivered or dropped.
+    fn record_outcome(
         &mut self,
         event: &LinkEvent,
-        how: JournalEvent,
+        kind: JournalEvent,
         id: Option<u64>,
         side: Side,
-        why: Option<String>,
+        reason: Option<String>,
     ) {
-        let (src, dest) = self.ends(event.link, side);
+        let (src, dest) = self.endpoints(event.link, side);
         self.write(&JournalLine {
             id,
             src: Some(Cow::Owned(src)),
             dest: Some(Cow::Owned(dest)),
-            why: why.map(Cow::Owned),
-            ..JournalLine::new(nanos(event.time), how)
+            why: reason.map(Cow::Owned),
+            ..JournalLine::new(to_nanos(event.time), kind)
         });
     }
 
-    /// Source and destination.
-    fn ends(&self, link: usize, side: Side) -> (String, String) {
+    /// Returns the source and destination of a message that `side` sends on a link.
+    fn endpoints(&self, link: usize, side: Side) -> (String, String) {
         let (from, to) = self.links[link].clone();
         match side {
-            Side::Asks => (from, to),
-            Side::Answers => (to, from),
+            Side::Client => (from, to),
+            Side::Server => (to, from),
         }
     }
 
-    /// The messages of a client's connection: its request and the answer.
-    pub(super) fn messages_of(&self, link: usize, connection: u64) -> [Option<u64>; 2] {
-        let messages = self.of_connections.get(&(link, connection));
+    /// Returns the IDs of the request and the response on a client connection.
+    pub(super) fn message_ids(&self, link: usize, connection: u64) -> [Option<u64>; 2] {
+        let messages = self.client_message_ids.get(&(link, connection));
         messages.copied().unwrap_or_default()
     }
 
-    /// Something about a program.
-    pub(super) fn about(&mut self, time: Duration, name: &str, what: &str) {
+    /// Records an event of the program `name`, such as a crash.
+    pub(super) fn record_node_event(&mut self, time: Duration, name: &str, description: &str) {
         self.write(&JournalLine {
             src: Some(Cow::Borrowed(name)),
-            why: Some(Cow::Borrowed(what)),
-            ..JournalLine::new(nanos(time), JournalEvent::Node)
+            why: Some(Cow::Borrowed(description)),
+            ..JournalLine::new(to_nanos(time), JournalEvent::Node)
         });
     }
 
-    /// A fault begins or ends.
-    pub(super) fn fault(&mut self, time: Duration, what: &str, begins: bool) {
-        let verb = if begins { "begins" } else { "ends" };
+    /// Records the start or end of a fault.
+    pub(super) fn record_fault(&mut self, time: Duration, description: &str, is_start: bool) {
+        let verb = if is_start { "begins" } else { "ends" };
         self.write(&JournalLine {
-            why: Some(Cow::Owned(format!("{what} ({verb})"))),
-            ..JournalLine::new(nanos(time), JournalEvent::Fault)
+            why: Some(Cow::Owned(format!("{description} ({verb})"))),
+            ..JournalLine::new(to_nanos(time), JournalEvent::Fault)
         });
-        // A run that is killed later still shows what had been done to it.
-        if self.trouble.is_none() {
-            self.trouble = self.writer.flush().err();
+        // Flush, so that the journal shows the fault even if the run is killed later.
+        if self.first_error.is_none() {
+            self.first_error = self.writer.flush().err();
         }
     }
 
     fn write(&mut self, line: &JournalLine<'_>) {
-        if self.trouble.is_none() {
-            self.trouble = self.writer.write(line).err();
+        if self.first_error.is_none() {
+            self.first_error = self.writer.write(line).err();
         }
     }
 
-    /// Ends the journal: its hash, and what could not be written.
+    /// Closes the journal. Returns its hash and the first write error.
     pub(super) fn finish(self) -> (String, Option<RunDirError>) {
         match self.writer.finish() {
-            Ok(hash) => (hash, self.trouble),
-            Err(error) => (String::new(), self.trouble.or(Some(error))),
+            Ok(hash) => (hash, self.first_error),
+            Err(error) => (String::new(), self.first_error.or(Some(error))),
         }
     }
 }
 
-fn nanos(time: Duration) -> u64 {
+fn to_nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
-fn body(message: &HttpMessage) -> Value {
+fn message_to_json(message: &HttpMessage) -> Value {
     let text = String::from_utf8_lossy(&message.body);
-    match &message.head {
-        Head::Request { method, path } => json!({
+    match &message.start_line {
+        StartLine::Request { method, path } => json!({
             "type": "request", "method": method, "path": path,
             "body": text, "bytes": message.body_bytes,
         }),
-        Head::Response { status } => json!({
+        StartLine::Response { status } => json!({
             "type": "response", "status": status, "body": text, "bytes": message.body_bytes,
         }),
     }
 }
 
-fn reason_of(broken: Broken) -> &'static str {
+fn drop_reason(broken: AbortReason) -> &'static str {
     match broken {
-        Broken::Fault(Loss::Reset) => "reset: the link is cut or lost it",
-        Broken::Fault(Loss::BlackHole) => "nobody answered: the link lost it",
-        Broken::Fault(Loss::Close) => "closed too early: the link is cut or lost it",
-        Broken::Refused => "refused: nobody listens at the other end",
-        Broken::ByPeer => "one side broke it off",
+        AbortReason::Fault(FailureMode::Reset) => "reset: the link is cut or lost it",
+        AbortReason::Fault(FailureMode::BlackHole) => "nobody answered: the link lost it",
+        AbortReason::Fault(FailureMode::Close) => "closed too early: the link is cut or lost it",
+        AbortReason::Refused => "refused: nobody listens at the other end",
+        AbortReason::PeerReset => "one side broke it off",
     }
 }

@@ -1,7 +1,6 @@
-//! On which ports processes listen, from `/proc`; elsewhere than on Linux nothing is known.
+//! Finds the listening TCP sockets of processes through `/proc`. Works only on Linux.
 //!
-//! A program that does not come up often listens on another port than it was given, or on another
-//! address than everyone asks for.
+//! A program that never becomes ready is often listening on the wrong port or address.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,81 +8,91 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use nix::unistd::Pid;
 
-/// Where these processes listen, together; nothing if that cannot be found out.
-pub(super) fn listening(processes: &[Pid]) -> Option<BTreeSet<SocketAddr>> {
+/// Returns the addresses on which any of the processes listens, or `None` if they cannot be
+/// determined.
+pub(super) fn listen_addrs(processes: &[Pid]) -> Option<BTreeSet<SocketAddr>> {
     let first = processes.first()?;
-    // A process may have a network of its own; a whole family has the same.
+    // The tables depend on the network namespace, which the whole process tree shares.
     let mut sockets = BTreeMap::new();
     for table in ["tcp", "tcp6"] {
         let table = fs::read_to_string(format!("/proc/{first}/net/{table}")).ok()?;
-        sockets.extend(table.lines().filter_map(listener));
+        sockets.extend(table.lines().filter_map(parse_listener));
     }
-    let own = processes.iter().flat_map(|pid| sockets_of(*pid));
+    let own = processes.iter().flat_map(|pid| socket_inodes(*pid));
     let own = own.filter_map(|socket| sockets.get(&socket).copied());
     Some(own.collect())
 }
 
-/// The sockets that a process has open, by their numbers.
-fn sockets_of(pid: Pid) -> Vec<u64> {
+/// Returns the inode numbers of the sockets that a process has open.
+fn socket_inodes(pid: Pid) -> Vec<u64> {
     let open = fs::read_dir(format!("/proc/{pid}/fd"));
     let open = open.into_iter().flatten().flatten();
     let sockets = open.filter_map(|entry| {
         let target = fs::read_link(entry.path()).ok()?;
-        let number = target.to_str()?.strip_prefix("socket:[")?;
-        number.strip_suffix(']')?.parse().ok()
+        let inode = target.to_str()?.strip_prefix("socket:[")?;
+        inode.strip_suffix(']')?.parse().ok()
     });
     sockets.collect()
 }
 
-/// A line of `/proc/net/tcp`: the number of the socket, and where it listens if it does.
-fn listener(line: &str) -> Option<(u64, SocketAddr)> {
-    const LISTENS: &str = "0A";
+/// Parses a line of `/proc/net/tcp` or `tcp6`. Returns the inode and local address if the socket is
+/// listening.
+fn parse_listener(line: &str) -> Option<(u64, SocketAddr)> {
+    const TCP_LISTEN: &str = "0A";
     let fields: Vec<&str> = line.split_ascii_whitespace().collect();
-    let [_, local, _, LISTENS, _, _, _, _, _, socket, ..] = fields[..] else {
+    let [_, local, _, TCP_LISTEN, _, _, _, _, _, socket, ..] = fields[..] else {
         return None;
     };
     let (address, port) = local.split_once(':')?;
     let port = u16::from_str_radix(port, 16).ok()?;
-    Some((socket.parse().ok()?, SocketAddr::new(ip(address)?, port)))
+    Some((
+        socket.parse().ok()?,
+        SocketAddr::new(parse_ip(address)?, port),
+    ))
 }
 
-/// An address in words of 32 bits, each as the machine has it in memory.
-fn ip(text: &str) -> Option<IpAddr> {
+/// Parses an IP address that is written as hexadecimal 32-bit words in native byte order.
+fn parse_ip(text: &str) -> Option<IpAddr> {
     let mut bytes = Vec::new();
     for word in text.as_bytes().chunks(8) {
         let word = u32::from_str_radix(std::str::from_utf8(word).ok()?, 16).ok()?;
         bytes.extend(word.to_ne_bytes());
     }
-    if let Ok(four) = <[u8; 4]>::try_from(&bytes[..]) {
-        return Some(Ipv4Addr::from(four).into());
+    if let Ok(v4) = <[u8; 4]>::try_from(&bytes[..]) {
+        return Some(Ipv4Addr::from(v4).into());
     }
-    let sixteen = <[u8; 16]>::try_from(&bytes[..]).ok()?;
-    Some(Ipv6Addr::from(sixteen).to_canonical())
+    let v6 = <[u8; 16]>::try_from(&bytes[..]).ok()?;
+    Some(Ipv6Addr::from(v6).to_canonical())
 }
 
-/// Whether who listens there gets what comes to the loopback address.
-fn hears_us(listens: &SocketAddr) -> bool {
-    listens.ip().is_unspecified() || listens.ip() == Ipv4Addr::LOCALHOST
+/// Returns whether a socket bound to `addr` accepts connections to 127.0.0.1.
+fn accepts_loopback(addr: &SocketAddr) -> bool {
+    addr.ip().is_unspecified() || addr.ip() == Ipv4Addr::LOCALHOST
 }
 
-/// The first of these ports on which no process listens that could accept our connections.
-pub(super) fn missing(ports: &[u16], listens: &BTreeSet<SocketAddr>) -> Option<u16> {
-    let is_open = |port: u16| listens.iter().any(|at| at.port() == port && hears_us(at));
+/// Returns the first of `ports` that has no listener reachable through 127.0.0.1.
+pub(super) fn first_closed_port(ports: &[u16], addrs: &BTreeSet<SocketAddr>) -> Option<u16> {
+    let is_open = |port: u16| {
+        addrs
+            .iter()
+            .any(|addr| addr.port() == port && accepts_loopback(addr))
+    };
     ports.iter().copied().find(|port| !is_open(*port))
 }
 
-/// What is wrong with where a program listens, and what to do.
-pub(super) fn hint(port: u16, ports: &[u16], listens: &BTreeSet<SocketAddr>) -> String {
-    let mut elsewhere = listens
+/// Returns a hint for a program that should listen on `port`, one of its assigned `ports`, but
+/// listens on `addrs`.
+pub(super) fn listen_hint(port: u16, ports: &[u16], addrs: &BTreeSet<SocketAddr>) -> String {
+    let mut wrong_addrs = addrs
         .iter()
-        .filter(|at| at.port() == port && !hears_us(at));
-    if let Some(at) = elsewhere.next() {
-        let ip = at.ip();
+        .filter(|addr| addr.port() == port && !accepts_loopback(addr));
+    if let Some(addr) = wrong_addrs.next() {
+        let ip = addr.ip();
         return format!(
             "It listens on this port, but only on the address {ip}: it has to listen on 127.0.0.1."
         );
     }
-    let others: BTreeSet<u16> = listens.iter().map(SocketAddr::port).collect();
+    let others: BTreeSet<u16> = addrs.iter().map(SocketAddr::port).collect();
     let others = others.into_iter().filter(|other| !ports.contains(other));
     let others: Vec<String> = others.map(|other| other.to_string()).collect();
     match &others[..] {
@@ -101,51 +110,59 @@ mod tests {
     use std::net::TcpListener;
 
     #[test]
-    fn lines_of_the_kernel_are_read() {
+    fn parses_proc_net_tcp_lines() {
         let rest =
             "00000000:0000 0A 00000000:00000000 00:00000000 00000000  1000        0 4711 1 0";
-        let of = |local: &str| listener(&format!("   0: {local} {rest}"));
-        let at = |text: &str| Some((4711, text.parse().expect("an address")));
-        assert_eq!(of("0100007F:1B58"), at("127.0.0.1:7000"));
-        assert_eq!(of("00000000:0050"), at("0.0.0.0:80"));
-        let six = |words: &str| of(&format!("{words}:1B58"));
-        assert_eq!(six("00000000000000000000000001000000"), at("[::1]:7000"));
-        assert_eq!(six("00000000000000000000000000000000"), at("[::]:7000"));
+        let parse = |local: &str| parse_listener(&format!("   0: {local} {rest}"));
+        let listening_on = |text: &str| Some((4711, text.parse().expect("valid address")));
+        assert_eq!(parse("0100007F:1B58"), listening_on("127.0.0.1:7000"));
+        assert_eq!(parse("00000000:0050"), listening_on("0.0.0.0:80"));
+        let parse_v6 = |words: &str| parse(&format!("{words}:1B58"));
         assert_eq!(
-            six("0000000000000000FFFF00000100007F"),
-            at("127.0.0.1:7000")
+            parse_v6("00000000000000000000000001000000"),
+            listening_on("[::1]:7000")
+        );
+        assert_eq!(
+            parse_v6("00000000000000000000000000000000"),
+            listening_on("[::]:7000")
+        );
+        assert_eq!(
+            parse_v6("0000000000000000FFFF00000100007F"),
+            listening_on("127.0.0.1:7000")
         );
         let connected = "1: 0100007F:1B58 0100007F:9999 01 0:0 00:0 0 1000 0 4711 1";
-        assert_eq!(listener(connected), None);
+        assert_eq!(parse_listener(connected), None);
         assert_eq!(
-            listener("  sl  local_address rem_address   st tx_queue"),
+            parse_listener("  sl  local_address rem_address   st tx_queue"),
             None
         );
     }
 
     #[test]
-    fn our_own_ports_are_found() {
+    fn finds_own_listening_socket() {
         if !crate::system::IS_LINUX {
-            return crate::supervisor::tests::skip::note("only Linux lists a process's sockets");
+            return crate::supervisor::tests::skip::report("only Linux lists a process's sockets");
         }
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-        let address = listener.local_addr().expect("an address");
-        let found = listening(&[Pid::this()]).expect("is known here");
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("port is available");
+        let address = listener.local_addr().expect("valid address");
+        let found = listen_addrs(&[Pid::this()]).expect("/proc is readable");
         assert!(found.contains(&address), "{found:?}");
         drop(listener);
-        let found = listening(&[Pid::this()]).expect("is known here");
+        let found = listen_addrs(&[Pid::this()]).expect("/proc is readable");
         assert!(!found.contains(&address), "{found:?}");
     }
 
     #[test]
-    fn where_it_listens_tells_what_to_do() {
-        let at = |texts: &[&str]| {
-            let addresses = texts.iter().map(|text| text.parse().expect("an address"));
+    fn hint_names_wrong_port_or_address() {
+        let parse_addrs = |texts: &[&str]| {
+            let addresses = texts
+                .iter()
+                .map(|text| text.parse().expect("valid address"));
             addresses.collect::<BTreeSet<SocketAddr>>()
         };
-        let told = |texts: &[&str]| hint(34567, &[34567, 34568], &at(texts));
+        let hint_for = |texts: &[&str]| listen_hint(34567, &[34567, 34568], &parse_addrs(texts));
         assert_eq!(
-            told(&[
+            hint_for(&[
                 "0.0.0.0:7000",
                 "[::]:7000",
                 "127.0.0.1:34568",
@@ -154,14 +171,14 @@ mod tests {
             "It listens on 7000 and 7001: does it read PORT from its environment?"
         );
         assert_eq!(
-            told(&["[::1]:34567"]),
+            hint_for(&["[::1]:34567"]),
             "It listens on this port, but only on the address ::1: it has to listen on 127.0.0.1."
         );
-        let nowhere = "It has to listen on the port in the variable PORT.";
-        assert_eq!(told(&["127.0.0.1:34568"]), nowhere);
-        assert_eq!(told(&[]), nowhere);
-        let both = at(&["0.0.0.0:1", "[::1]:2", "127.0.0.2:3", "[::]:4"]);
-        let missing = [1, 2, 3, 4, 5].map(|port| missing(&[port], &both));
+        let default_hint = "It has to listen on the port in the variable PORT.";
+        assert_eq!(hint_for(&["127.0.0.1:34568"]), default_hint);
+        assert_eq!(hint_for(&[]), default_hint);
+        let both = parse_addrs(&["0.0.0.0:1", "[::1]:2", "127.0.0.2:3", "[::]:4"]);
+        let missing = [1, 2, 3, 4, 5].map(|port| first_closed_port(&[port], &both));
         assert_eq!(missing, [None, Some(2), Some(3), None, Some(5)]);
     }
 }

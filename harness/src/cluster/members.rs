@@ -1,4 +1,4 @@
-//! The programs of a cluster as processes.
+//! The supervised processes that make up a cluster.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -9,98 +9,99 @@ use nix::unistd::Pid;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-use workloads::scenario::{Peer, Process};
+use workloads::scenario::{PeerAddress, Process};
 
 use crate::supervisor::{
-    Exit, ExitStatus, GoCache, Limits, NodeEvent, NodeEventKind, Program, StderrLog, Supervisor,
+    ExitStatus, GoCacheAccess, NodeEvent, NodeEventKind, NodeLimits, ProcessExit, Program,
+    StderrLog, Supervisor,
 };
 
-/// How long a program may take between two looks at its port.
+/// Interval between attempts to connect to the port of a starting program.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// What is heard of programs, by their numbers.
+/// An event of the cluster member with the given index.
 #[derive(Debug)]
 pub(super) enum ProcessEvent {
-    /// Of its process.
+    /// An event from the supervisor of the member.
     Node(usize, NodeEvent),
-    /// It accepts connections.
-    Accepts(usize),
+    /// The member accepts connections on all its ports.
+    Ready(usize),
 }
 
-/// A program of the cluster.
+/// One program of a cluster, with its supervisor and logs.
 pub(super) struct Member<'a> {
     pub(super) process: &'a Process,
     pub(super) ports: Vec<u16>,
-    pub(super) state: State,
+    pub(super) state: MemberState,
     pub(super) starts: u32,
     supervisor: Supervisor,
-    /// What it writes on stdout, and the last lines of it.
+    /// The log of the program's stdout, which also keeps the last lines in memory.
     stdout: StderrLog,
-    number: usize,
-    heard: mpsc::Sender<ProcessEvent>,
+    index: usize,
+    event_sender: mpsc::Sender<ProcessEvent>,
     tasks: Vec<JoinHandle<()>>,
 }
 
-/// Where a program stands.
+/// The lifecycle state of a cluster member.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum State {
-    /// It was not started yet.
+pub(super) enum MemberState {
+    /// The program has not been started yet.
     Waiting,
-    /// Its process is being made.
+    /// The process is being spawned.
     Starting,
-    /// It runs.
-    Runs,
-    /// It runs and accepts connections on all its ports.
+    /// The process is running, but has not accepted connections on all its ports yet.
+    Running,
+    /// The process is running and accepts connections on all its ports.
     Ready,
-    /// There is no process, and why.
-    NotStarted(String),
-    /// It has ended, by itself or not.
-    Ended(Exit),
+    /// The process could not be spawned, for the given reason.
+    StartFailed(String),
+    /// The process has exited or was killed.
+    Exited(ProcessExit),
 }
 
-impl State {
-    /// Whether nothing more will come of it.
-    pub(super) fn is_over(&self) -> bool {
-        matches!(self, Self::NotStarted(_) | Self::Ended(_))
+impl MemberState {
+    /// Returns whether the process has exited or failed to start.
+    pub(super) fn is_terminated(&self) -> bool {
+        matches!(self, Self::StartFailed(_) | Self::Exited(_))
     }
 }
 
-/// Where a program works and where its output goes.
-pub(super) struct Place<'a> {
-    /// All programs.
+/// The settings that all members of a cluster share.
+pub(super) struct MemberConfig<'a> {
+    /// The directory that contains all programs.
     pub(super) programs: &'a Path,
-    /// The logs.
+    /// The directory for log files.
     pub(super) logs: &'a Path,
-    /// How much processor time each may have.
+    /// The CPU time limit of each program.
     pub(super) cpu_limit: Duration,
-    /// The beginning of the run.
-    pub(super) begun: tokio::time::Instant,
+    /// The start of the run, from which log timestamps are measured.
+    pub(super) started_at: tokio::time::Instant,
 }
 
 impl<'a> Member<'a> {
-    /// Prepares a program; nothing runs yet. Call it inside the runtime.
+    /// Creates a member without starting its process. Must be called inside a Tokio runtime.
     pub(super) fn new(
-        number: usize,
+        index: usize,
         process: &'a Process,
-        (ports, peers): (&[u16], &[Peer]),
-        place: &Place<'_>,
-        heard: mpsc::Sender<ProcessEvent>,
+        (ports, peers): (&[u16], &[PeerAddress]),
+        config: &MemberConfig<'_>,
+        event_sender: mpsc::Sender<ProcessEvent>,
     ) -> io::Result<Self> {
-        let program = program(process, &process.command, ports, peers, place.programs);
+        let program = make_program(process, &process.command, ports, peers, config.programs);
         let (sender, mut events) = mpsc::channel(64);
         let names = [process.name.clone()];
-        let limits = Limits {
-            cpu: place.cpu_limit,
-            ..Limits::default()
+        let limits = NodeLimits {
+            max_cpu_time: config.cpu_limit,
+            ..NodeLimits::default()
         };
-        let supervisor = Supervisor::new(&program, place.logs, &names, limits.clone(), sender)?;
-        supervisor.time_stderr_from(place.begun);
-        let stdout = place.logs.join(format!("{}.stdout.log", process.name));
-        let forward = heard.clone();
+        let supervisor = Supervisor::new(&program, config.logs, &names, limits.clone(), sender)?;
+        supervisor.enable_stderr_timestamps(config.started_at);
+        let stdout = config.logs.join(format!("{}.stdout.log", process.name));
+        let forward = event_sender.clone();
         let forwarding = tokio::spawn(async move {
             while let Some(event) = events.recv().await {
                 if forward
-                    .send(ProcessEvent::Node(number, event))
+                    .send(ProcessEvent::Node(index, event))
                     .await
                     .is_err()
                 {
@@ -111,48 +112,53 @@ impl<'a> Member<'a> {
         Ok(Self {
             process,
             ports: ports.to_vec(),
-            state: State::Waiting,
+            state: MemberState::Waiting,
             starts: 0,
             supervisor,
-            stdout: StderrLog::open(&stdout, limits.stderr_bytes, limits.stderr_tail_lines)?,
-            number,
-            heard,
+            stdout: StderrLog::open(&stdout, limits.max_stderr_bytes, limits.stderr_tail_lines)?,
+            index,
+            event_sender,
             tasks: vec![forwarding],
         })
     }
 
+    /// Starts or restarts the process.
     pub(super) fn start(&mut self) {
         if self.supervisor.start(0) {
-            self.state = State::Starting;
+            self.state = MemberState::Starting;
             self.starts += 1;
         }
     }
 
+    /// Kills the process.
     pub(super) fn kill(&mut self) {
         self.supervisor.kill(0);
     }
 
+    /// Suspends the process.
     pub(super) fn pause(&mut self) {
         self.supervisor.pause(0);
     }
 
+    /// Resumes the process after a pause.
     pub(super) fn resume(&mut self) {
         self.supervisor.resume(0);
     }
 
-    /// Takes what was heard of its process; its end, if it has ended by itself.
-    pub(super) fn hear(&mut self, event: NodeEvent) -> Option<ExitStatus> {
+    /// Handles a supervisor event. Returns the exit status if the process exited without being
+    /// killed by the harness.
+    pub(super) fn on_event(&mut self, event: NodeEvent) -> Option<ExitStatus> {
         match event.kind {
             NodeEventKind::Started { .. } => {
-                self.state = State::Runs;
-                self.probe();
+                self.state = MemberState::Running;
+                self.spawn_readiness_probe();
             }
             NodeEventKind::StartFailed(error) => {
                 let hint = error
                     .hint()
                     .map(|hint| format!("; {hint}"))
                     .unwrap_or_default();
-                self.state = State::NotStarted(format!("{error}{hint}"));
+                self.state = MemberState::StartFailed(format!("{error}{hint}"));
             }
             NodeEventKind::Lines(batch) => {
                 for line in batch.iter() {
@@ -164,46 +170,49 @@ impl<'a> Member<'a> {
             NodeEventKind::Unterminated(_) => {}
             NodeEventKind::PartialLine(line) => self.stdout.append(&line),
             NodeEventKind::Exited(exit) => {
-                // One that was started again is not the one that ended.
+                // Ignore the exit of an earlier incarnation if the program has been restarted
+                // since.
                 if event.incarnation == self.starts {
-                    self.state = State::Ended(exit);
+                    self.state = MemberState::Exited(exit);
                 }
-                return (!exit.by_harness).then_some(exit.status);
+                return (!exit.killed_by_harness).then_some(exit.status);
             }
         }
         None
     }
 
-    /// It accepts connections.
-    pub(super) fn accepts(&mut self) {
-        if self.state == State::Runs {
-            self.state = State::Ready;
+    /// Marks a running member as ready, once it accepts connections.
+    pub(super) fn mark_ready(&mut self) {
+        if self.state == MemberState::Running {
+            self.state = MemberState::Ready;
         }
     }
 
-    /// Looks again and again whether it accepts connections: a system has no event for that.
-    fn probe(&mut self) {
-        let (ports, number, heard) = (self.ports.clone(), self.number, self.heard.clone());
+    /// Spawns a task that polls the ports until all of them accept connections. The OS has no
+    /// notification for this.
+    fn spawn_readiness_probe(&mut self) {
+        let (ports, index, event_sender) =
+            (self.ports.clone(), self.index, self.event_sender.clone());
         self.tasks.push(tokio::spawn(async move {
             for port in ports {
                 while TcpStream::connect((Ipv4Addr::LOCALHOST, port))
                     .await
                     .is_err()
                 {
-                    pause().await;
+                    wait_probe_interval().await;
                 }
             }
-            let _ = heard.send(ProcessEvent::Accepts(number)).await;
+            let _ = event_sender.send(ProcessEvent::Ready(index)).await;
         }));
     }
 
-    /// Its process and those that it started.
-    pub(super) fn processes(&self) -> Vec<Pid> {
+    /// Returns the PIDs of the process and its descendants.
+    pub(super) fn pids(&self) -> Vec<Pid> {
         self.supervisor.processes(0)
     }
 
-    /// The last lines of what it wrote: on stderr, or else on stdout.
-    pub(super) fn last_output(&self) -> Vec<String> {
+    /// Returns the last lines of stderr, or of stdout if stderr is empty.
+    pub(super) fn output_tail(&self) -> Vec<String> {
         let stderr = self.supervisor.stderr_tail(0);
         if stderr.is_empty() {
             self.stdout.tail()
@@ -212,15 +221,15 @@ impl<'a> Member<'a> {
         }
     }
 
-    /// The last lines of its stderr, and whether there was more than what is kept.
-    pub(super) fn stderr(&self) -> (Vec<String>, bool) {
+    /// Returns the last lines of stderr, and whether the log was truncated.
+    pub(super) fn stderr_tail(&self) -> (Vec<String>, bool) {
         (
             self.supervisor.stderr_tail(0),
-            self.supervisor.stderr_truncated(0),
+            self.supervisor.is_stderr_truncated(0),
         )
     }
 
-    /// Kills it with all it started, and returns when it is gone.
+    /// Kills the process and its descendants, and waits for them to exit.
     pub(super) async fn shutdown(&mut self) {
         self.supervisor.shutdown().await;
     }
@@ -234,21 +243,20 @@ impl Drop for Member<'_> {
     }
 }
 
-/// Until the next look.
-async fn pause() {
+async fn wait_probe_interval() {
     #[expect(
         clippy::disallowed_methods,
-        reason = "nothing tells when a port is listened on"
+        reason = "a listening port can only be detected by polling"
     )]
     tokio::time::sleep(PROBE_INTERVAL).await;
 }
 
-/// A command of a process, in its directory and with its environment.
-pub(super) fn program(
+/// Returns the program that runs `command` in the directory and environment of `process`.
+pub(super) fn make_program(
     process: &Process,
     command: &[String],
     ports: &[u16],
-    peers: &[Peer],
+    peers: &[PeerAddress],
     programs: &Path,
 ) -> Program {
     let (bin, args) = match command {
@@ -261,14 +269,14 @@ pub(super) fn program(
         env: process.environment(ports, peers),
         dir: Some(programs.join(&process.dir)),
         folder: Some(programs.to_owned()),
-        go_cache: match is_go(&process.build, "build") && is_go(command, "run") {
-            true => GoCache::Reads,
-            false => GoCache::Own,
+        go_cache: match is_go_command(&process.build, "build") && is_go_command(command, "run") {
+            true => GoCacheAccess::Reads,
+            false => GoCacheAccess::Own,
         },
     }
 }
 
-/// Whether it is this command of the Go tool.
-pub(super) fn is_go(command: &[String], verb: &str) -> bool {
-    command.iter().take(2).eq(["go", verb])
+/// Returns whether `command` starts with `go <subcommand>`.
+pub(super) fn is_go_command(command: &[String], subcommand: &str) -> bool {
+    command.iter().take(2).eq(["go", subcommand])
 }

@@ -1,17 +1,19 @@
-//! Runs a scenario: a cluster of programs that talk over TCP, disturbed and judged.
+//! Runs a scenario: starts programs that communicate over TCP, injects faults and checks the
+//! outcome.
 //!
-//! - `request`: what shall be run, and why it cannot be.
-//! - `copies`: the programs, in the directory of the run.
-//! - `build`, `hints`: what is done before they start, and why they do not.
-//! - `ports`: reserved ports.
-//! - `members`: the programs as processes.
-//! - `schedule`: when faults begin and end; decides and does nothing.
-//! - `running`: everything together while it runs.
-//! - `sentences`: what happened, in words; `listening`: on which ports programs listen instead.
-//! - `clients`: clients of the harness, where a scenario has a workload.
-//! - `checks`: what must hold in the end; `probe`: what a program answers.
+//! - `request`: the parameters of a run, and setup errors.
+//! - `staging`: copies the programs into the run directory.
+//! - `build`, `hints`: build steps, and hints for build and startup failures.
+//! - `ports`: port reservation.
+//! - `members`: the supervised process of each program.
+//! - `schedule`: decides when faults start and end, without performing I/O.
+//! - `runner`: the event loop and the phases of a run.
+//! - `messages`: descriptions of failures and faults.
+//! - `listeners`: finds the ports on which a program actually listens.
+//! - `clients`: the harness's clients, for scenarios that have a workload.
+//! - `checks`, `probe`: the final checks, and the HTTP requests that they send.
 //! - `traffic`: the traffic that checks and faults wait for.
-//! - `journal`, `document`: what is kept.
+//! - `journal`, `document`: the journal and the verdict document.
 //!
 //! The links between programs are in [`crate::links`].
 
@@ -32,36 +34,40 @@ mod schedule;
 mod sentences;
 mod traffic;
 
-use results::run_dir::{PROGRAMS, SCENARIO};
+use results::run_dir::{PROGRAMS_DIR, SCENARIO_FILE};
 use results::{RunDir, VerdictDocument};
 use tokio::time::Instant;
 
-use crate::run::{Place, program_words};
-use crate::stop::Stops;
-pub use document::points_of;
+use crate::run::{RunLocation, program_argv};
+use crate::stop::Cancellation;
+pub use document::cluster_score;
 pub use request::{ClusterError, ClusterRequest};
 use running::Cluster;
 
-/// For how long compilers and programs of a cluster may be at it, for its limits of time.
-const LENGTH_S: f64 = 600.0;
+/// Nominal length of a cluster run including its builds, in seconds. The CPU and wall-clock limits
+/// are derived from it.
+const NOMINAL_DURATION_S: f64 = 600.0;
 
-/// Runs a cluster and judges it. What was recorded when something ends it early is kept and judged.
-/// No process and no socket is left.
+/// Runs a cluster and checks the outcome.
+///
+/// If the run stops early, the data recorded so far is kept and checked. All processes and sockets
+/// are cleaned up before returning.
 ///
 /// # Errors
-/// Only what keeps the run from beginning; whatever happens later stands in the document.
+///
+/// Fails only if the run cannot be set up. Later errors are reported in the document.
 #[expect(
     clippy::disallowed_methods,
-    reason = "the date in the directory's name, and how long it took"
+    reason = "the directory name and the elapsed time use the wall clock"
 )]
 pub async fn run_cluster(
     request: &ClusterRequest<'_>,
-    stop: &mut Stops,
+    cancellation: &mut Cancellation,
 ) -> Result<VerdictDocument, ClusterError> {
     let scenario = request.scenario;
-    let directory = match &request.place {
-        Place::At(path) => RunDir::create_at(path)?,
-        Place::Below(root) => {
+    let directory = match &request.location {
+        RunLocation::Exact(path) => RunDir::create_at(path)?,
+        RunLocation::UnderRoot(root) => {
             let now = jiff::Zoned::now();
             RunDir::create(
                 root,
@@ -74,26 +80,26 @@ pub async fn run_cluster(
     directory.write_plan(&serde_json::json!({
         "scenario": request.scenario_file,
         "dir": request.dir,
-        "bin": request.program.as_ref().map(program_words),
+        "bin": request.program.as_ref().map(program_argv),
         "seed": request.seed,
     }))?;
-    directory.write_file(SCENARIO, &scenario.text)?;
-    let programs = std::path::absolute(directory.path().join(PROGRAMS));
+    directory.write_file(SCENARIO_FILE, &scenario.text)?;
+    let programs = std::path::absolute(directory.path().join(PROGRAMS_DIR));
     let programs = programs.map_err(ClusterError::Links)?;
     let replaced = request.program.is_some();
-    let copied = copies::make(request.dir.as_deref(), &programs, scenario, replaced);
+    let copied = copies::stage_programs(request.dir.as_deref(), &programs, scenario, replaced);
     copied.map_err(|source| ClusterError::Copy {
         dir: request.dir.clone().unwrap_or_else(|| programs.clone()),
         source,
     })?;
-    let begun = Instant::now();
-    stop.begin(LENGTH_S);
-    let cpu_limit = stop.budget.cpu_limit(LENGTH_S);
-    let mut cluster = Cluster::set_up(request, &directory, &programs, begun, cpu_limit).await?;
-    cluster.run(stop).await;
-    Ok(document::write(
+    let started_at = Instant::now();
+    cancellation.start_run(NOMINAL_DURATION_S);
+    let cpu_limit = cancellation.limits.cpu_limit(NOMINAL_DURATION_S);
+    let mut cluster = Cluster::new(request, &directory, &programs, started_at, cpu_limit).await?;
+    cluster.run(cancellation).await;
+    Ok(document::write_verdict(
         request,
         &directory,
-        cluster.tear_down().await,
+        cluster.shutdown().await,
     ))
 }

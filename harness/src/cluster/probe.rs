@@ -1,4 +1,5 @@
-//! A GET of the harness to a program, directly and not over a link.
+//! Sends the HTTP GET request of a check directly to a program, bypassing the links and their
+//! faults.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -8,40 +9,47 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::links::AnswerReader;
+use crate::links::ResponseReader;
 
-/// Timeout of a probe.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// Maximum time to wait for a complete response.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Status and body of the answer; what is wrong with it otherwise.
-pub(super) async fn get(port: u16, path: &str) -> Result<(u16, String), String> {
-    let mut reader = AnswerReader::default();
-    let ended = timeout(PATIENCE, exchange(port, path, &mut reader)).await;
-    if let Some((status, body)) = reader.answer() {
+/// Sends a GET request, and returns the status and body. The error describes why no complete
+/// response arrived.
+pub(super) async fn http_get(port: u16, path: &str) -> Result<(u16, String), String> {
+    let mut reader = ResponseReader::default();
+    let outcome = timeout(PROBE_TIMEOUT, exchange(port, path, &mut reader)).await;
+    if let Some((status, body)) = reader.response() {
         return Ok((status, String::from_utf8_lossy(body).into_owned()));
     }
-    let nothing = reader.bytes().is_empty();
-    let patience_s = PATIENCE.as_secs();
-    Err(match ended {
-        Err(_) if nothing => format!("no response after {patience_s} seconds."),
-        Err(_) => format!("{} after {patience_s} seconds.", unfinished(&reader)),
-        Ok(Err(error)) if nothing => format!("no response: {error}."),
-        Ok(Ok(())) if nothing => "the connection closed without a response.".to_owned(),
-        Ok(_) => format!("{} when the connection closed.", unfinished(&reader)),
+    let is_empty = reader.bytes().is_empty();
+    let timeout_s = PROBE_TIMEOUT.as_secs();
+    Err(match outcome {
+        Err(_) if is_empty => format!("no response after {timeout_s} seconds."),
+        Err(_) => format!(
+            "{} after {timeout_s} seconds.",
+            describe_incomplete(&reader)
+        ),
+        Ok(Err(error)) if is_empty => format!("no response: {error}."),
+        Ok(Ok(())) if is_empty => "the connection closed without a response.".to_owned(),
+        Ok(_) => format!(
+            "{} when the connection closed.",
+            describe_incomplete(&reader)
+        ),
     })
 }
 
-async fn exchange(port: u16, path: &str, reader: &mut AnswerReader) -> io::Result<()> {
+async fn exchange(port: u16, path: &str, reader: &mut ResponseReader) -> io::Result<()> {
     let request =
         format!("GET {path} HTTP/1.1\r\nhost: 127.0.0.1:{port}\r\nconnection: close\r\n\r\n");
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
     stream.write_all(request.as_bytes()).await?;
     let mut buffer = vec![0; 16 * 1024];
-    // Not everybody closes when asked to.
-    while reader.answer().is_none() {
+    // Stop at the end of the response, because some servers ignore `connection: close`.
+    while reader.response().is_none() {
         match stream.read(&mut buffer).await? {
             0 => {
-                reader.end();
+                reader.finish();
                 break;
             }
             count => reader.feed(&buffer[..count]),
@@ -50,9 +58,9 @@ async fn exchange(port: u16, path: &str, reader: &mut AnswerReader) -> io::Resul
     Ok(())
 }
 
-/// What there is instead of a whole answer.
-fn unfinished(reader: &AnswerReader) -> String {
-    const SHOWN: usize = 40;
+/// Describes data that is not a complete HTTP response.
+fn describe_incomplete(reader: &ResponseReader) -> String {
+    const MAX_PREVIEW_CHARS: usize = 40;
     let headers = reader.headers();
     let length = headers
         .iter()
@@ -61,10 +69,10 @@ fn unfinished(reader: &AnswerReader) -> String {
         return format!("the body was still shorter than its Content-Length of {length}");
     }
     let text = String::from_utf8_lossy(reader.bytes());
-    let begins: String = text.chars().take(SHOWN).collect();
+    let preview: String = text.chars().take(MAX_PREVIEW_CHARS).collect();
     match headers.is_empty() {
         true => {
-            format!("expected an HTTP response, but had received data starting with {begins:?}")
+            format!("expected an HTTP response, but had received data starting with {preview:?}")
         }
         false => "the response was incomplete".to_owned(),
     }
@@ -75,50 +83,60 @@ mod tests {
     use super::*;
     use tokio::net::TcpListener;
 
-    /// What is found when this is the answer, and the connection ends or stays.
-    async fn found(answer: &'static str, ends: bool) -> Result<(u16, String), String> {
+    /// Probes a server that writes `response`, and then closes the connection if `closes` is set.
+    async fn probe_server(response: &'static str, closes: bool) -> Result<(u16, String), String> {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .await
-            .expect("a port");
-        let port = server.local_addr().expect("an address").port();
+            .expect("port is available");
+        let port = server.local_addr().expect("valid address").port();
         let serving = tokio::spawn(async move {
-            let (mut stream, _) = server.accept().await.expect("a connection");
+            let (mut stream, _) = server.accept().await.expect("accept");
             let mut request = vec![0; 4096];
-            let count = stream.read(&mut request).await.expect("a request");
+            let count = stream.read(&mut request).await.expect("read request");
             assert!(count > 0);
-            stream.write_all(answer.as_bytes()).await.expect("is taken");
-            if !ends {
+            stream.write_all(response.as_bytes()).await.expect("write");
+            if !closes {
                 std::future::pending::<()>().await;
             }
         });
-        let found = get(port, "/").await;
+        let result = http_get(port, "/").await;
         serving.abort();
-        found
+        result
     }
 
     #[tokio::test]
-    async fn an_answer_is_there_as_soon_as_it_is_whole() {
-        let whole = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
-        assert_eq!(found(whole, false).await, Ok((200, "ok".to_owned())));
-        let to_the_end = "HTTP/1.1 404 Not Found\r\n\r\nnothing";
+    async fn returns_once_response_is_complete() {
+        let with_length = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
         assert_eq!(
-            found(to_the_end, true).await,
+            probe_server(with_length, false).await,
+            Ok((200, "ok".to_owned()))
+        );
+        let until_close = "HTTP/1.1 404 Not Found\r\n\r\nnothing";
+        assert_eq!(
+            probe_server(until_close, true).await,
             Ok((404, "nothing".to_owned()))
         );
     }
 
     #[tokio::test]
-    async fn what_is_wrong_with_an_answer_is_said() {
-        let wrong = async |answer| found(answer, true).await.expect_err("is wrong");
+    async fn describes_malformed_responses() {
+        let error_for = async |response| {
+            probe_server(response, true)
+                .await
+                .expect_err("bad response")
+        };
         assert_eq!(
-            wrong("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok").await,
+            error_for("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok").await,
             "the body was still shorter than its Content-Length of 3 when the connection closed."
         );
         assert_eq!(
-            wrong("+OK\r\n").await,
+            error_for("+OK\r\n").await,
             "expected an HTTP response, but had received data starting with \"+OK\\r\\n\" when \
              the connection closed."
         );
-        assert_eq!(wrong("").await, "the connection closed without a response.");
+        assert_eq!(
+            error_for("").await,
+            "the connection closed without a response."
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! What shall be run, and why it cannot be.
+//! The parameters of a cluster run, and the errors that prevent it from starting.
 
 use std::path::PathBuf;
 
@@ -6,42 +6,42 @@ use results::run_dir::RunDirError;
 use workloads::random::Seed;
 use workloads::scenario::Scenario;
 
-use crate::run::Place;
+use crate::run::RunLocation;
 use crate::supervisor::Program;
 
-/// What shall be run.
+/// The parameters of a cluster run.
 #[derive(Debug)]
 pub struct ClusterRequest<'a> {
-    /// The scenario.
+    /// The scenario to run.
     pub scenario: &'a Scenario,
-    /// How it is called on the command line.
+    /// The name or path of the scenario, as given on the command line.
     pub scenario_file: String,
-    /// Where the programs are; nowhere if one program is run in the place of all.
+    /// The directory of the programs. May be `None` if `program` replaces all of them.
     pub dir: Option<PathBuf>,
-    /// What is run in the place of everything in the background, as the command line says it. The
-    /// scenario says so already.
+    /// The program that replaces all background processes, as given on the command line. The
+    /// replacement has already been applied to `scenario`.
     pub program: Option<Program>,
-    /// Decides which connections a link loses.
+    /// The seed for connection loss on links and for the operations of clients.
     pub seed: Seed,
-    /// Where the run directory shall be.
-    pub place: Place,
+    /// The location of the run directory.
+    pub location: RunLocation,
 }
 
-/// Why there is no verdict at all.
+/// An error that prevents a cluster run from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
-    /// The run directory cannot be made or written.
+    /// The run directory cannot be created or written.
     #[error(transparent)]
     Directory(#[from] RunDirError),
     /// The programs cannot be copied.
     #[error("cannot copy the programs in {}: {source}", dir.display())]
     Copy {
-        /// Where they are.
+        /// The directory of the programs.
         dir: PathBuf,
-        /// What went wrong.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// There are no ports, or no links.
+    /// The ports, links or process supervisors cannot be set up.
     #[error("cannot set up the links between the programs: {0}")]
     Links(std::io::Error),
 }

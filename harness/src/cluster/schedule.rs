@@ -1,32 +1,34 @@
-//! When the faults of a scenario begin and end. Times count from the moment that all programs in
-//! the background are ready.
+//! Decides when the faults of a scenario start and end. Times are relative to the moment when all
+//! background processes are ready.
 
 use std::time::Duration;
 
-use workloads::scenario::{Begin, Disturbance};
+use workloads::scenario::{FaultTrigger, ScheduledFault};
 
-/// What is to be done with a fault, by its number in the scenario.
+/// The start or end of a fault, identified by its index in the scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Action {
-    Begin(usize),
+pub(super) enum FaultAction {
+    Start(usize),
     End(usize),
 }
 
-/// The faults that have not begun, or not ended.
+/// The pending starts and ends of the faults of a scenario.
 #[derive(Debug)]
-pub(super) struct Schedule<'a> {
-    faults: &'a [Disturbance],
-    /// Faults that begin after answers: how many are still to come.
+pub(super) struct FaultSchedule<'a> {
+    faults: &'a [ScheduledFault],
+    /// The faults that wait for responses: the index of each, and the number of responses
+    /// remaining.
     awaited: Vec<(usize, u64)>,
-    /// What is to be done, in order of time.
-    planned: Vec<(Duration, Action)>,
+    /// Timed actions, sorted by time.
+    planned: Vec<(Duration, FaultAction)>,
 }
 
-impl<'a> Schedule<'a> {
-    pub(super) fn new(faults: &'a [Disturbance]) -> Self {
+impl<'a> FaultSchedule<'a> {
+    /// Creates a schedule. Timed actions are only added by `start`.
+    pub(super) fn new(faults: &'a [ScheduledFault]) -> Self {
         let awaited = faults.iter().enumerate();
-        let awaited = awaited.filter_map(|(number, fault)| match fault.begins {
-            Begin::AfterResponses { count, .. } => Some((number, count)),
+        let awaited = awaited.filter_map(|(index, fault)| match fault.trigger {
+            FaultTrigger::AfterResponses { count, .. } => Some((index, count)),
             _ => None,
         });
         Self {
@@ -36,23 +38,24 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Those that are there before any program starts.
-    pub(super) fn always(&self) -> impl Iterator<Item = usize> {
+    /// Returns the indices of the faults that are active before any program starts.
+    pub(super) fn initial_faults(&self) -> impl Iterator<Item = usize> {
         let faults = self.faults.iter().enumerate();
-        faults.filter_map(|(number, fault)| (fault.begins == Begin::Always).then_some(number))
+        faults
+            .filter_map(|(index, fault)| (fault.trigger == FaultTrigger::AtStart).then_some(index))
     }
 
-    /// All programs in the background are ready: time begins.
-    pub(super) fn ready(&mut self) {
-        for (number, fault) in self.faults.iter().enumerate() {
-            match fault.begins {
-                Begin::Always => self.plan_end(number, Duration::ZERO),
-                Begin::AfterSeconds(at_s) => {
+    /// Schedules the timed faults. Call this once, when all background processes are ready.
+    pub(super) fn start(&mut self) {
+        for (index, fault) in self.faults.iter().enumerate() {
+            match fault.trigger {
+                FaultTrigger::AtStart => self.schedule_end(index, Duration::ZERO),
+                FaultTrigger::AfterSeconds(at_s) => {
                     let at = Duration::from_secs_f64(at_s);
-                    self.planned.push((at, Action::Begin(number)));
-                    self.plan_end(number, at);
+                    self.planned.push((at, FaultAction::Start(index)));
+                    self.schedule_end(index, at);
                 }
-                Begin::AfterResponses { .. } => {}
+                FaultTrigger::AfterResponses { .. } => {}
             }
         }
         self.sort();
@@ -60,51 +63,51 @@ impl<'a> Schedule<'a> {
 
     /// Starts the faults that waited for a response on this link. `acknowledged` is the text of the
     /// request if the response has a 2xx status.
-    pub(super) fn responded(
+    pub(super) fn on_response(
         &mut self,
         link: (&str, &str),
         acknowledged: Option<&str>,
         now: Duration,
-    ) -> Vec<Action> {
+    ) -> Vec<FaultAction> {
         let faults = self.faults;
-        let mut begun = Vec::new();
-        self.awaited.retain_mut(|(number, left)| {
-            let Begin::AfterResponses {
+        let mut started = Vec::new();
+        self.awaited.retain_mut(|(index, remaining)| {
+            let FaultTrigger::AfterResponses {
                 from, to, request, ..
-            } = &faults[*number].begins
+            } = &faults[*index].trigger
             else {
                 return false;
             };
             let counts = request
                 .as_ref()
-                .is_none_or(|pattern| acknowledged.is_some_and(|text| pattern.judge(text).is_ok()));
+                .is_none_or(|pattern| acknowledged.is_some_and(|text| pattern.check(text).is_ok()));
             if counts && (from.as_str(), to.as_str()) == link {
-                *left = left.saturating_sub(1);
+                *remaining = remaining.saturating_sub(1);
             }
-            if *left == 0 {
-                begun.push(*number);
+            if *remaining == 0 {
+                started.push(*index);
             }
-            *left > 0
+            *remaining > 0
         });
-        for number in &begun {
-            self.plan_end(*number, now);
+        for index in &started {
+            self.schedule_end(*index, now);
         }
         self.sort();
-        begun.into_iter().map(Action::Begin).collect()
+        started.into_iter().map(FaultAction::Start).collect()
     }
 
-    /// When something is to be done next.
-    pub(super) fn due(&self) -> Option<Duration> {
+    /// Returns the time of the next action.
+    pub(super) fn next_deadline(&self) -> Option<Duration> {
         self.planned.first().map(|(at, _)| *at)
     }
 
-    /// When everything that has a time will have been done.
-    pub(super) fn over(&self) -> Option<Duration> {
+    /// Returns the time of the last action that is currently scheduled.
+    pub(super) fn last_deadline(&self) -> Option<Duration> {
         self.planned.last().map(|(at, _)| *at)
     }
 
-    /// What is to be done by now.
-    pub(super) fn take(&mut self, now: Duration) -> Vec<Action> {
+    /// Removes and returns the actions that are due at or before `now`.
+    pub(super) fn take_due(&mut self, now: Duration) -> Vec<FaultAction> {
         let count = self.planned.partition_point(|(at, _)| *at <= now);
         self.planned
             .drain(..count)
@@ -112,19 +115,20 @@ impl<'a> Schedule<'a> {
             .collect()
     }
 
-    /// The faults that never began, by number: what they waited for did not happen.
-    pub(super) fn never_begun(&self) -> Vec<usize> {
+    /// Returns the indices of the faults that have not started, because their time or trigger was
+    /// never reached.
+    pub(super) fn unstarted_faults(&self) -> Vec<usize> {
         let planned = self.planned.iter().filter_map(|(_, action)| match action {
-            Action::Begin(number) => Some(*number),
-            Action::End(_) => None,
+            FaultAction::Start(index) => Some(*index),
+            FaultAction::End(_) => None,
         });
-        let awaited = self.awaited.iter().map(|(number, _)| *number);
+        let awaited = self.awaited.iter().map(|(index, _)| *index);
         awaited.chain(planned).collect()
     }
 
-    fn plan_end(&mut self, number: usize, begins: Duration) {
-        let lasts = self.faults[number].lasts_s.map(Duration::from_secs_f64);
-        let end = lasts.map(|lasts| (begins + lasts, Action::End(number)));
+    fn schedule_end(&mut self, index: usize, start: Duration) {
+        let duration = self.faults[index].duration_s.map(Duration::from_secs_f64);
+        let end = duration.map(|duration| (start + duration, FaultAction::End(index)));
         self.planned.extend(end);
     }
 
@@ -138,58 +142,68 @@ mod tests {
     use super::*;
     use workloads::scenario::{ScenarioFault, Signal};
 
-    fn fault(begins: Begin, lasts_s: Option<f64>) -> Disturbance {
-        Disturbance {
+    fn fault(begins: FaultTrigger, lasts_s: Option<f64>) -> ScheduledFault {
+        ScheduledFault {
             fault: ScenarioFault::Signal {
                 process: "a".to_owned(),
                 signal: Signal::Pause,
             },
-            begins,
-            lasts_s,
+            trigger: begins,
+            duration_s: lasts_s,
         }
     }
 
-    const S: Duration = Duration::from_secs(1);
+    const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn faults_begin_and_end_at_their_times() {
+    fn timed_faults_start_and_end_on_schedule() {
         let faults = [
-            fault(Begin::Always, Some(3.0)),
-            fault(Begin::AfterSeconds(2.0), Some(0.5)),
-            fault(Begin::AfterSeconds(9.0), None),
+            fault(FaultTrigger::AtStart, Some(3.0)),
+            fault(FaultTrigger::AfterSeconds(2.0), Some(0.5)),
+            fault(FaultTrigger::AfterSeconds(9.0), None),
         ];
-        let mut schedule = Schedule::new(&faults);
-        assert_eq!(schedule.always().collect::<Vec<_>>(), [0]);
-        assert_eq!(schedule.due(), None, "time has not begun");
-        schedule.ready();
-        assert_eq!(schedule.take(S), []);
+        let mut schedule = FaultSchedule::new(&faults);
+        assert_eq!(schedule.initial_faults().collect::<Vec<_>>(), [0]);
         assert_eq!(
-            (schedule.due(), schedule.over()),
-            (Some(2 * S), Some(9 * S))
+            schedule.next_deadline(),
+            None,
+            "the schedule has not started"
         );
-        assert_eq!(schedule.take(2 * S), [Action::Begin(1)]);
-        assert_eq!(schedule.take(4 * S), [Action::End(1), Action::End(0)]);
-        assert_eq!(schedule.never_begun(), [2]);
+        schedule.start();
+        assert_eq!(schedule.take_due(SECOND), []);
+        assert_eq!(
+            (schedule.next_deadline(), schedule.last_deadline()),
+            (Some(2 * SECOND), Some(9 * SECOND))
+        );
+        assert_eq!(schedule.take_due(2 * SECOND), [FaultAction::Start(1)]);
+        assert_eq!(
+            schedule.take_due(4 * SECOND),
+            [FaultAction::End(1), FaultAction::End(0)]
+        );
+        assert_eq!(schedule.unstarted_faults(), [2]);
     }
 
     #[test]
-    fn faults_wait_for_answers() {
-        let begins = Begin::AfterResponses {
+    fn fault_starts_after_response_count() {
+        let begins = FaultTrigger::AfterResponses {
             from: "client".to_owned(),
             to: "peer1".to_owned(),
             count: 2,
             request: None,
         };
         let faults = [fault(begins, Some(1.0))];
-        let mut schedule = Schedule::new(&faults);
-        schedule.ready();
-        assert_eq!(schedule.responded(("client", "peer1"), None, S), []);
-        assert_eq!(schedule.responded(("client", "peer0"), None, S), []);
-        assert_eq!(schedule.never_begun(), [0]);
-        let begun = schedule.responded(("client", "peer1"), None, 5 * S);
-        assert_eq!(begun, [Action::Begin(0)]);
-        assert_eq!(schedule.responded(("client", "peer1"), None, 5 * S), []);
-        assert_eq!(schedule.take(6 * S), [Action::End(0)]);
-        assert!(schedule.never_begun().is_empty());
+        let mut schedule = FaultSchedule::new(&faults);
+        schedule.start();
+        assert_eq!(schedule.on_response(("client", "peer1"), None, SECOND), []);
+        assert_eq!(schedule.on_response(("client", "peer0"), None, SECOND), []);
+        assert_eq!(schedule.unstarted_faults(), [0]);
+        let started = schedule.on_response(("client", "peer1"), None, 5 * SECOND);
+        assert_eq!(started, [FaultAction::Start(0)]);
+        assert_eq!(
+            schedule.on_response(("client", "peer1"), None, 5 * SECOND),
+            []
+        );
+        assert_eq!(schedule.take_due(6 * SECOND), [FaultAction::End(0)]);
+        assert!(schedule.unstarted_faults().is_empty());
     }
 }

@@ -1,59 +1,62 @@
-//! What happened, in words.
+//! Descriptions of startup failures, exits and faults.
 
-use workloads::scenario::{LinkFlaw, Loss, ScenarioFault, Signal};
+use workloads::scenario::{FailureMode, LinkFault, ScenarioFault, Signal};
 
-use super::build::last_lines;
-use super::listening::{hint, listening, missing};
-use super::members::{Member, State};
+use super::build::format_output_tail;
+use super::listening::{first_closed_port, listen_addrs, listen_hint};
+use super::members::{Member, MemberState};
 use crate::supervisor::ExitStatus;
 
-/// Why a program did not come up.
-pub(super) fn not_ready(member: &Member<'_>) -> (&'static str, String) {
+/// Returns the kind of anomaly and the message for a program that did not become ready.
+pub(super) fn describe_not_ready(member: &Member<'_>) -> (&'static str, String) {
     let name = &member.process.name;
-    let output = last_lines(&member.last_output());
+    let output = format_output_tail(&member.output_tail());
     match &member.state {
-        State::NotStarted(why) => (
+        MemberState::StartFailed(reason) => (
             "never-ready",
-            format!("{name} could not be started: {why}."),
+            format!("{name} could not be started: {reason}."),
         ),
-        State::Ended(exit) => (
+        MemberState::Exited(exit) => (
             "never-ready",
-            format!("{name} {} before it was ready.{output}", ended(exit.status)),
+            format!(
+                "{name} {} before it was ready.{output}",
+                describe_exit(exit.status)
+            ),
         ),
-        _ => ("never-ready", no_port(member) + &output),
+        _ => ("never-ready", describe_closed_port(member) + &output),
     }
 }
 
-/// A program runs and does not listen where it has to.
-fn no_port(member: &Member<'_>) -> String {
-    let listens = listening(&member.processes()).unwrap_or_default();
+/// Describes a program that is running but does not listen on its assigned port.
+fn describe_closed_port(member: &Member<'_>) -> String {
+    let addrs = listen_addrs(&member.pids()).unwrap_or_default();
     let ports = &member.ports;
-    let port = missing(ports, &listens).or(ports.first().copied());
+    let port = first_closed_port(ports, &addrs).or(ports.first().copied());
     let port = port.unwrap_or_default();
     let variable = if ports.len() > 1 { "PORTS" } else { "PORT" };
     format!(
         "{} accepted no connection on port {port} of its {variable} within {} s. {}",
         member.process.name,
         member.process.ready_s,
-        hint(port, ports, &listens)
+        listen_hint(port, ports, &addrs)
     )
 }
 
-/// How a process ended, after its name.
-pub(super) fn ended(status: ExitStatus) -> String {
+/// Describes an exit as a phrase that follows the process name, such as "exited with code 1".
+pub(super) fn describe_exit(status: ExitStatus) -> String {
     match status {
         ExitStatus::Code(code) => format!("exited with code {code}"),
         ExitStatus::Signal(signal) => format!("was ended by signal {signal}"),
-        ExitStatus::Unknown | ExitStatus::Spent(_) => "ended".to_owned(),
+        ExitStatus::Unknown | ExitStatus::CpuLimitExceeded(_) => "ended".to_owned(),
     }
 }
 
-/// A fault in a few words.
-pub(super) fn fault_in_words(fault: &ScenarioFault) -> String {
-    let how = |how: Loss| match how {
-        Loss::Reset => "connections are reset",
-        Loss::BlackHole => "nobody answers",
-        Loss::Close => "connections are closed",
+/// Returns a short description of a fault, such as "kill server".
+pub(super) fn describe_fault(fault: &ScenarioFault) -> String {
+    let describe_loss = |how: FailureMode| match how {
+        FailureMode::Reset => "connections are reset",
+        FailureMode::BlackHole => "nobody answers",
+        FailureMode::Close => "connections are closed",
     };
     match fault {
         ScenarioFault::Signal { process, signal } => match signal {
@@ -63,9 +66,9 @@ pub(super) fn fault_in_words(fault: &ScenarioFault) -> String {
         ScenarioFault::Link { from, to, flaw } => {
             let link = format!("{from} to {to}");
             match flaw {
-                LinkFlaw::Cut { how: loss } => format!("cut {link}: {}", how(*loss)),
-                LinkFlaw::Delay { latency_ms } => format!("delay {link} by {latency_ms} ms"),
-                LinkFlaw::Loss {
+                LinkFault::Cut { how: loss } => format!("cut {link}: {}", describe_loss(*loss)),
+                LinkFault::Delay { latency_ms } => format!("delay {link} by {latency_ms} ms"),
+                LinkFault::Loss {
                     probability,
                     how: loss,
                     after_bytes,
@@ -75,13 +78,13 @@ pub(super) fn fault_in_words(fault: &ScenarioFault) -> String {
                         0 => String::new(),
                         bytes => format!(" after {bytes} bytes"),
                     };
-                    let most = count.map_or(String::new(), |count| format!(", {count} at most"));
+                    let limit = count.map_or(String::new(), |count| format!(", {count} at most"));
                     format!(
-                        "lose {probability} of the connections {link}{after}{most}: {}",
-                        how(*loss)
+                        "lose {probability} of the connections {link}{after}{limit}: {}",
+                        describe_loss(*loss)
                     )
                 }
-                LinkFlaw::Slow { bytes_per_s } => format!("slow {link}: {bytes_per_s} bytes/s"),
+                LinkFault::Slow { bytes_per_s } => format!("slow {link}: {bytes_per_s} bytes/s"),
             }
         }
     }

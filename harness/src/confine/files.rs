@@ -1,4 +1,5 @@
-//! What a program can read: the system, runtimes with their packages, and its own folder.
+//! Selects the files that a sandboxed program can read: the system, runtimes with their packages,
+//! and its own folder.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -8,11 +9,11 @@ use std::sync::LazyLock;
 use sandbox::{Access, View};
 
 use super::Settings;
-use super::variables::{go_caches, locations};
-use crate::environment::interpreters_of;
-use crate::supervisor::{GoCache, Program, find_in_path};
+use super::variables::{go_caches, runtime_dirs};
+use crate::environment::shebang_interpreters;
+use crate::supervisor::{GoCacheAccess, Program, find_in_path};
 
-/// Programs in `PATH` that are often links into an installation elsewhere.
+/// Executables in `PATH` that are often symlinks into an installation elsewhere.
 const RUNTIMES: [&str; 7] = [
     "go",
     "java",
@@ -22,17 +23,20 @@ const RUNTIMES: [&str; 7] = [
     "ruby",
     "splitbrain",
 ];
-/// What an installation has beside `bin` or `shims`.
-const MARKS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
-/// What a program's folder has for its owner only.
-const NOT_OF_THE_PROGRAM: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs"];
+/// Directories next to `bin` or `shims` that identify a runtime installation.
+const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
+/// Entries of a program's folder that are hidden because they may contain secrets or results.
+const PRIVATE_ENTRIES: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs"];
 
-/// What all programs can read.
-static COMMON: LazyLock<View> = LazyLock::new(|| {
-    let mut view = View::of_system();
-    let path = super::variable("PATH").unwrap_or_default();
+/// The paths that every program can read.
+static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
+    let mut view = View::with_system_defaults();
+    let path = super::env_var("PATH").unwrap_or_default();
     for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
-        view.set(Access::Read, installation(&dir).into_iter().chain([&*dir]));
+        view.set_access(
+            Access::Read,
+            installation_root(&dir).into_iter().chain([&*dir]),
+        );
     }
     for runtime in RUNTIMES
         .iter()
@@ -40,44 +44,45 @@ static COMMON: LazyLock<View> = LazyLock::new(|| {
     {
         add_interpreter(&mut view, &runtime);
     }
-    view.set(Access::Read, locations().filter(|dir| !is_shared(dir)));
-    view.set(Access::Read, env::current_exe());
+    view.set_access(Access::Read, runtime_dirs().filter(|dir| !is_shared(dir)));
+    view.set_access(Access::Read, env::current_exe());
     view
 });
 
-/// The ending of an empty file beside the copy of a submission. By it `replay`, and any other
-/// command that names a program in there, knows where the submission ends.
-pub(crate) const HANDED_IN: &str = "handed-in";
+/// Extension of the empty marker file next to the copy of a submission. Commands such as `replay`
+/// use the marker to find the root of the submission that contains a program.
+pub(crate) const SUBMISSION_MARKER_EXTENSION: &str = "handed-in";
 
-/// The view of an anchored program, without the directories of its nodes.
-pub(super) fn view(program: &Program, nodes_dir: &Path, settings: &Settings) -> View {
-    let mut view = COMMON.clone();
-    let here = env::current_dir().unwrap_or_default();
+/// Builds the file system view of a program whose paths are absolute. The directories of its nodes
+/// are not included.
+pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Settings) -> View {
+    let mut view = BASE_VIEW.clone();
+    let cwd = env::current_dir().unwrap_or_default();
     let hidden = settings
         .hidden
         .iter()
         .map(PathBuf::as_path)
         .chain(nodes_dir.parent());
-    view.set(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
+    view.set_access(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
     add_program(&mut view, program);
     match program.go_cache {
-        GoCache::Own => {}
-        GoCache::Reads => view.set(Access::Read, go_caches().map(|(_, dir)| dir)),
-        GoCache::Fills => view.set(Access::Write, go_caches().map(|(_, dir)| dir)),
+        GoCacheAccess::Own => {}
+        GoCacheAccess::Reads => view.set_access(Access::Read, go_caches().map(|(_, dir)| dir)),
+        GoCacheAccess::Fills => view.set_access(Access::Write, go_caches().map(|(_, dir)| dir)),
     }
-    view.set(
+    view.set_access(
         Access::Read,
         program.dir.as_ref().map(|_| "/etc/resolv.conf"),
     );
-    view.set(
+    view.set_access(
         Access::Hidden,
-        NOT_OF_THE_PROGRAM
-            .map(|name| here.join(name))
+        PRIVATE_ENTRIES
+            .map(|name| cwd.join(name))
             .iter()
-            .filter(|path| is_private(path)),
+            .filter(|path| should_hide(path)),
     );
-    view.set(Access::Read, &settings.flags.sandbox_read);
-    view.set(
+    view.set_access(Access::Read, &settings.flags.sandbox_read);
+    view.set_access(
         Access::Hidden,
         state_dir()
             .into_iter()
@@ -86,26 +91,29 @@ pub(super) fn view(program: &Program, nodes_dir: &Path, settings: &Settings) -> 
     view
 }
 
-/// Adds what the words of a program name. Names, links and first lines in a submission are a
-/// stranger's, and open nothing but the submission.
+/// Exposes the paths on a program's command line. File names, symlinks and shebang lines in a
+/// submission are untrusted, so they expose only the submission itself.
 fn add_program(view: &mut View, program: &Program) {
     if let Some(folder) = &program.folder {
         add_folder(view, folder);
     }
-    for word in crate::run::program_words(program) {
-        let above = Path::new(&word).ancestors().filter(|dir| dir.is_absolute());
+    for arg in crate::run::program_argv(program) {
+        let ancestors = Path::new(&arg).ancestors().filter(|dir| dir.is_absolute());
         let is_submission = |dir: &&Path| {
-            program.folder.as_deref() == Some(*dir) || dir.with_added_extension(HANDED_IN).is_file()
+            program.folder.as_deref() == Some(*dir)
+                || dir
+                    .with_added_extension(SUBMISSION_MARKER_EXTENSION)
+                    .is_file()
         };
-        if let Some(submission) = above.filter(is_submission).last() {
+        if let Some(submission) = ancestors.filter(is_submission).last() {
             add_folder(view, submission);
             if is_shared(submission) {
-                add_folder(view, word.as_ref());
+                add_folder(view, arg.as_ref());
             }
             continue;
         }
-        // A class path has several paths, and patterns.
-        let parts = word.split([':', '=']).chain([&*word]);
+        // A Java class path can contain several paths and wildcards.
+        let parts = arg.split([':', '=']).chain([&*arg]);
         let paths: BTreeSet<&Path> = parts
             .map(|part| Path::new(part.trim_end_matches('*')))
             .collect();
@@ -114,22 +122,26 @@ fn add_program(view: &mut View, program: &Program) {
             if let Some(real) = path.canonicalize().ok().filter(|real| real != path) {
                 add_folder(view, &real);
             }
-            for interpreter in interpreters_of(path).into_iter().chain([path.to_owned()]) {
+            for interpreter in shebang_interpreters(path)
+                .into_iter()
+                .chain([path.to_owned()])
+            {
                 add_interpreter(view, &interpreter);
             }
         }
     }
 }
 
-/// Adds a folder, or that of a file, and the packages that Node.js looks for above it.
+/// Exposes a directory or the parent of a file, and the Node.js packages in its ancestors. If the
+/// parent is a shared directory, only files with the same extension are exposed.
 fn add_folder(view: &mut View, path: &Path) {
     if !path.is_file() && (!path.is_dir() || is_shared(path)) {
         return;
     }
     let folder = path.parent().filter(|_| path.is_file()).unwrap_or(path);
-    view.set(Access::Read, [path]);
+    view.set_access(Access::Read, [path]);
     if is_shared(folder) {
-        let beside = folder
+        let siblings = folder
             .read_dir()
             .into_iter()
             .flatten()
@@ -137,35 +149,36 @@ fn add_folder(view: &mut View, path: &Path) {
             .map(|entry| entry.path());
         let is_module = |file: &PathBuf| {
             file.extension()
-                .is_some_and(|ending| Some(ending) == path.extension())
+                .is_some_and(|extension| Some(extension) == path.extension())
         };
-        view.set(
+        view.set_access(
             Access::Read,
-            beside.filter(is_module).filter(|file| !file.is_symlink()),
+            siblings.filter(is_module).filter(|file| !file.is_symlink()),
         );
     } else {
-        view.set(Access::Read, [folder]);
-        view.set(
+        view.set_access(Access::Read, [folder]);
+        view.set_access(
             Access::Hidden,
-            NOT_OF_THE_PROGRAM
+            PRIVATE_ENTRIES
                 .map(|name| folder.join(name))
                 .iter()
-                .filter(|path| is_private(path)),
+                .filter(|path| should_hide(path)),
         );
     }
     let packages = folder
         .ancestors()
         .flat_map(|dir| ["node_modules", "package.json"].map(|name| dir.join(name)));
-    view.set(Access::Read, packages.filter(|path| !path.is_symlink()));
+    view.set_access(Access::Read, packages.filter(|path| !path.is_symlink()));
 }
 
-/// `.env` may also be a virtual environment.
-fn is_private(path: &Path) -> bool {
+/// Returns whether a private entry should be hidden. Symlinks and Python virtual environments,
+/// which may be named `.env`, are exempt.
+fn should_hide(path: &Path) -> bool {
     !path.is_symlink() && !path.join("pyvenv.cfg").exists()
 }
 
-/// Adds the installation that an interpreter belongs to, and the one that it is a link into. A
-/// stranger may have named it, so it opens nothing that does not look like one.
+/// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
+/// one. The path may be untrusted, so nothing is exposed unless it looks like a known runtime.
 fn add_interpreter(view: &mut View, interpreter: &Path) {
     let Ok(real) = interpreter.canonicalize() else {
         return;
@@ -173,33 +186,41 @@ fn add_interpreter(view: &mut View, interpreter: &Path) {
     let name = real.file_name().unwrap_or_default().to_string_lossy();
     let is_runtime =
         RUNTIMES.contains(&name.trim_end_matches(|c: char| c == '.' || c.is_numeric()));
-    let Some(prefix) = real.parent().and_then(installation).filter(|_| is_runtime) else {
+    let Some(prefix) = real
+        .parent()
+        .and_then(installation_root)
+        .filter(|_| is_runtime)
+    else {
         return;
     };
-    view.set(Access::Read, [prefix, interpreter]);
+    view.set_access(Access::Read, [prefix, interpreter]);
     if let Some(dir) = interpreter
         .ancestors()
         .nth(2)
         .filter(|dir| dir.join("pyvenv.cfg").exists())
     {
         let parts = ["pyvenv.cfg", "lib", "lib64"].map(|part| dir.join(part));
-        view.set(
+        view.set_access(
             Access::Read,
             parts.iter().filter(|part| is_within(part, dir)),
         );
     }
 }
 
-/// The installation that a directory of programs belongs to: pyenv, nvm, a virtual environment.
-fn installation(bin: &Path) -> Option<&Path> {
+/// Returns the root of the installation that contains the directory `bin`, such as pyenv, nvm or a
+/// virtual environment.
+fn installation_root(bin: &Path) -> Option<&Path> {
     let prefix = bin
         .parent()
         .filter(|_| bin.ends_with("bin") || bin.ends_with("shims"))?;
-    let is_marked = MARKS.iter().any(|mark| prefix.join(mark).is_dir());
+    let is_marked = INSTALLATION_MARKERS
+        .iter()
+        .any(|marker| prefix.join(marker).is_dir());
     (is_marked && !is_shared(prefix)).then_some(prefix)
 }
 
-/// Whether a directory holds much that is no program's: the home directory, `/tmp`, and above.
+/// Returns whether a directory is too broad to expose as a whole: `~/.local`, `/tmp`, or one of
+/// their ancestors.
 fn is_shared(dir: &Path) -> bool {
     let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
     let local = env::home_dir().map(|home| real(&home).join(".local"));
@@ -210,7 +231,8 @@ fn is_shared(dir: &Path) -> bool {
         .any(|shared| shared.starts_with(&dir))
 }
 
-/// Whether a path stays below a directory when links are followed. One that is not there does.
+/// Returns whether `path` is inside `dir` after resolving symlinks. Returns `true` if `path` does
+/// not exist.
 pub(crate) fn is_within(path: &Path, dir: &Path) -> bool {
     let both = path
         .canonicalize()
@@ -218,19 +240,20 @@ pub(crate) fn is_within(path: &Path, dir: &Path) -> bool {
     both.map_or_else(|_| !path.exists(), |(path, dir)| path.starts_with(dir))
 }
 
-/// Where Splitbrain keeps what only its user may know.
+/// Returns the directory for Splitbrain's private per-user state, which is hidden from programs.
 pub(crate) fn state_dir() -> Option<PathBuf> {
-    user_dir("XDG_STATE_HOME", ".local/state")
+    xdg_dir("XDG_STATE_HOME", ".local/state")
 }
 
-/// Splitbrain's part of an XDG base directory.
-pub(super) fn user_dir(variable: &str, below_home: &str) -> Option<PathBuf> {
-    let named = env::var_os(variable)
+/// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults
+/// to `home_fallback` inside the home directory.
+pub(super) fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
+    let from_env = env::var_os(variable)
         .map(PathBuf::from)
         .filter(|dir| dir.is_absolute());
     Some(
-        named
-            .or_else(|| Some(env::home_dir()?.join(below_home)))?
+        from_env
+            .or_else(|| Some(env::home_dir()?.join(home_fallback)))?
             .join("splitbrain"),
     )
 }

@@ -1,7 +1,7 @@
-//! What programs under test may reach: their sandbox, and their environment variables.
+//! Restricts the programs under test through a sandbox and a filtered environment.
 //!
-//! It is decided once for a process, like its own environment, so that no way of starting a program
-//! can forget it. `docs/concepts/sandbox.md` has the rules.
+//! The settings are global to the process, so that every code path that starts a program applies
+//! them. See `docs/concepts/sandbox.md` for the rules.
 
 mod files;
 mod variables;
@@ -11,33 +11,34 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use clap::{Args, ValueEnum};
-use results::document::{Confinement, SandboxLevel};
+use results::document::{SandboxInfo, SandboxLevel};
 use sandbox::{Access, Layers, Policy, Sandbox, View};
 use serde::{Deserialize, Serialize};
 
-use crate::run::quoted;
+use crate::run::shell_quote;
 use crate::supervisor::Program;
 
-pub(crate) use files::{HANDED_IN, is_within, state_dir};
+pub(crate) use files::{SUBMISSION_MARKER_EXTENSION, is_within, state_dir};
 pub(crate) use variables::{
-    OWN_DIRECTORY, environment, recorded_environment, restore_environment, variable,
+    STABLE_CWD_PATH, env_var, program_environment, recorded_environment, restore_environment,
 };
 
-const MEMORY_MIB: u32 = 8192;
+/// Default of `--memory-limit`.
+const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
 
-/// The sandbox of programs.
+/// Flags that configure the sandbox of the programs under test.
 #[derive(Debug, Args, Clone, Serialize, Deserialize)]
 pub(crate) struct SandboxFlags {
     /// Isolate programs from each other and from the host.
-    #[arg(long, value_enum, default_value_t = Mode::Auto, env = "SPLITBRAIN_SANDBOX")]
-    sandbox: Mode,
+    #[arg(long, value_enum, default_value_t = SandboxMode::Auto, env = "SPLITBRAIN_SANDBOX")]
+    sandbox: SandboxMode,
 
     /// Allow programs to read this path. Can be repeated.
     #[arg(long, value_name = "DIR", value_parser = |path: &str| std::fs::metadata(path).map(|_| PathBuf::from(path)))]
     sandbox_read: Vec<PathBuf>,
 
     /// Pass this environment variable to the programs under test. Can be repeated.
-    #[arg(long, value_name = "NAME", value_parser = variables::name)]
+    #[arg(long, value_name = "NAME", value_parser = variables::parse_var_name)]
     env: Vec<String>,
 
     /// Memory limit for each sandboxed process, in MiB [default: 8192]
@@ -46,7 +47,7 @@ pub(crate) struct SandboxFlags {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
-enum Mode {
+enum SandboxMode {
     /// Use every protection that this machine supports.
     Auto,
     /// Require a full sandbox.
@@ -57,92 +58,99 @@ enum Mode {
 
 struct Settings {
     flags: SandboxFlags,
-    /// The results of the command, and the submissions of a class.
+    /// Directories that programs must not see: the command's results and the submissions of a
+    /// class.
     hidden: Vec<PathBuf>,
 }
 
 static SETTINGS: OnceLock<Settings> = OnceLock::new();
 
-fn layers() -> Option<Layers> {
-    (SETTINGS.get()?.flags.sandbox != Mode::Off).then(Layers::probe)
+/// Returns the isolation layers that this machine supports, or `None` if the sandbox is disabled.
+fn active_layers() -> Option<Layers> {
+    (SETTINGS.get()?.flags.sandbox != SandboxMode::Off).then(Layers::probe)
 }
 
-/// The names given by `--env`.
-fn passed() -> &'static [String] {
-    SETTINGS.get().map_or(&[], |own| &own.flags.env)
+/// Returns the variable names given by `--env`.
+fn env_flag_names() -> &'static [String] {
+    SETTINGS.get().map_or(&[], |settings| &settings.flags.env)
 }
 
 impl SandboxFlags {
-    /// Makes them those of this process, with directories to hide. Until then there is no sandbox.
+    /// Installs these flags as the settings of this process, with directories to hide from
+    /// programs.
+    ///
+    /// Programs are not sandboxed until this is called. Only the first call sets the settings.
     ///
     /// # Errors
-    /// When a full sandbox is demanded, and this machine has none.
+    ///
+    /// Fails if `--sandbox on` is given but a full sandbox is unavailable, or if the memory of this
+    /// process cannot be hidden from programs.
     pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), String> {
         SETTINGS.get_or_init(|| Settings {
             flags: self.clone(),
             hidden: hidden.to_vec(),
         });
-        let Some(open) = layers().map(Layers::open) else {
+        let Some(gaps) = active_layers().map(Layers::gaps) else {
             return Ok(());
         };
-        if self.sandbox == Mode::On && !open.is_empty() {
+        if self.sandbox == SandboxMode::On && !gaps.is_empty() {
             return Err(format!(
                 "--sandbox on: a full sandbox is not available on this machine (not isolated: \
                  {}).\nRun `splitbrain doctor` for details, or use --sandbox auto to accept a \
                  partial sandbox",
-                open.join(", ")
+                gaps.join(", ")
             ));
         }
-        crate::system::hide_memory().map_err(|error| error.to_string())
+        crate::system::set_non_dumpable().map_err(|error| error.to_string())
     }
 }
 
-/// The flags that a command needs to run a program in the same way, each after a blank.
-pub(crate) fn words() -> String {
+/// Returns the shell flags that reproduce the current sandbox settings, each with a leading space.
+pub(crate) fn to_flags() -> String {
     let Some(Settings { flags, .. }) = SETTINGS.get() else {
         return String::new();
     };
-    let off = (flags.sandbox == Mode::Off).then(|| " --sandbox off".to_owned());
+    let off = (flags.sandbox == SandboxMode::Off).then(|| " --sandbox off".to_owned());
     let read = flags
         .sandbox_read
         .iter()
-        .map(|path| format!(" --sandbox-read {}", quoted(&path.to_string_lossy())));
-    let passed = flags
+        .map(|path| format!(" --sandbox-read {}", shell_quote(&path.to_string_lossy())));
+    let env = flags
         .env
         .iter()
-        .map(|name| format!(" --env {}", quoted(name)));
+        .map(|name| format!(" --env {}", shell_quote(name)));
     let memory = flags
         .memory_limit
         .map(|mib| format!(" --memory-limit {mib}"));
-    read.chain(passed).chain(memory).chain(off).collect()
+    read.chain(env).chain(memory).chain(off).collect()
 }
 
-/// What verdicts say of the sandbox.
-pub(crate) fn confinement(has_network: bool) -> Confinement {
-    described(layers().unwrap_or_default(), has_network)
+/// Describes the active sandbox, for verdict documents.
+pub(crate) fn current_confinement(has_network: bool) -> SandboxInfo {
+    describe_layers(active_layers().unwrap_or_default(), has_network)
 }
 
-/// What these layers amount to.
-pub(crate) fn described(layers: Layers, has_network: bool) -> Confinement {
-    let (level, mut open) = match layers.open() {
+/// Returns the sandbox level that `layers` provide, and the resources that they do not isolate.
+pub(crate) fn describe_layers(layers: Layers, has_network: bool) -> SandboxInfo {
+    let (level, mut gaps) = match layers.gaps() {
         _ if layers == Layers::default() => (SandboxLevel::None, vec!["everything"]),
         open if open.is_empty() => (SandboxLevel::Full, open),
         open => (SandboxLevel::Partial, open),
     };
     if level != SandboxLevel::None {
-        open.extend(has_network.then_some("network"));
-        open.extend(["covert-channels", "resource-totals"]);
+        gaps.extend(has_network.then_some("network"));
+        gaps.extend(["covert-channels", "resource-totals"]);
     }
-    Confinement {
+    SandboxInfo {
         sandbox: level,
-        sandbox_open: open.into_iter().map(str::to_owned).collect(),
+        sandbox_open: gaps.into_iter().map(str::to_owned).collect(),
     }
 }
 
-/// Advice on an error of a program that the sandbox may have caused.
-pub(crate) fn hint(error: &str) -> Option<&'static str> {
-    const WRITING: [&str; 2] = ["read-only file system", "permission denied"];
-    const READING: [&str; 7] = [
+/// Returns a hint if a program's error message suggests that the sandbox caused the error.
+pub(crate) fn error_hint(error: &str) -> Option<&'static str> {
+    const WRITE_ERRORS: [&str; 2] = ["read-only file system", "permission denied"];
+    const READ_ERRORS: [&str; 7] = [
         "can't open file",
         "classnotfound",
         "no module named",
@@ -151,49 +159,62 @@ pub(crate) fn hint(error: &str) -> Option<&'static str> {
         "shared object",
         "no such file or directory: '/",
     ];
-    let has = |words: &[&str]| words.iter().any(|word| error.to_lowercase().contains(word));
-    layers()?;
-    match (has(&WRITING), has(&READING)) {
+    let contains_any = |patterns: &[&str]| {
+        patterns
+            .iter()
+            .any(|pattern| error.to_lowercase().contains(pattern))
+    };
+    active_layers()?;
+    match (contains_any(&WRITE_ERRORS), contains_any(&READ_ERRORS)) {
         (true, _) => Some("in the sandbox a program writes only to its working directory"),
         (_, true) => Some("if it lies outside the program's folder: --sandbox-read DIR"),
-        _ => has(&["address family not supported"])
+        _ => contains_any(&["address family not supported"])
             .then_some("a network needs --sandbox off --time real"),
     }
 }
 
-/// The sandboxes of the nodes of one program.
-pub(crate) struct Sandboxes {
+/// A factory for the sandboxes of the nodes of one program.
+pub(crate) struct SandboxFactory {
     program: Program,
-    /// What all of them see; nothing without a sandbox.
+    /// The file system view that all nodes share, or `None` if the sandbox is disabled.
     view: Option<View>,
     is_traced: bool,
 }
 
-impl Sandboxes {
-    /// For an anchored program whose logs are in `nodes_dir`. The run around that is hidden.
+impl SandboxFactory {
+    /// Creates a factory for a program whose paths are absolute. The log directory `nodes_dir` and
+    /// the run directory that contains it are hidden.
     pub(crate) fn new(program: &Program, nodes_dir: &Path) -> Self {
         Self {
-            view: layers()
+            view: active_layers()
                 .and(SETTINGS.get())
-                .map(|settings| files::view(program, nodes_dir, settings)),
+                .map(|settings| files::build_view(program, nodes_dir, settings)),
             program: program.clone(),
             is_traced: false,
         }
     }
 
-    /// The same under a tracer, which has files for its programs.
-    pub(crate) fn traced(mut self, stand_ins: Option<PathBuf>) -> Self {
+    /// Configures the sandboxes for use under the tracer, and makes its `/proc` stubs in
+    /// `stubs_dir` readable.
+    pub(crate) fn with_tracer(mut self, stubs_dir: Option<PathBuf>) -> Self {
         if let Some(view) = &mut self.view {
-            view.set(Access::Read, stand_ins);
+            view.set_access(Access::Read, stubs_dir);
         }
         self.is_traced = true;
         self
     }
 
-    /// The sandbox of the node with this directory. Builds and the programs of clusters also have
-    /// the directory of their sources, and the network.
-    pub(crate) fn of(&self, own: &Path) -> io::Result<Option<Sandbox>> {
-        let Some((mut view, layers)) = self.view.clone().zip(layers()) else {
+    /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
+    /// disabled.
+    ///
+    /// Builds and cluster programs can also write to their source directory and use the network.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source directory is a symlink that leaves the program's folder, or if the
+    /// sandbox cannot be set up.
+    pub(crate) fn create(&self, node_dir: &Path) -> io::Result<Option<Sandbox>> {
+        let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
             return Ok(None);
         };
         let Program { dir, folder, .. } = &self.program;
@@ -204,23 +225,23 @@ impl Sandboxes {
         {
             return Err(io::Error::other("its directory is a link to elsewhere"));
         }
-        let mut directory = dir.as_deref().unwrap_or(own).to_owned();
+        let mut directory = dir.as_deref().unwrap_or(node_dir).to_owned();
         if self.is_traced && layers.namespaces {
-            directory = crate::drive::mount_point(own);
-            view.mount(own, &directory)?;
+            directory = crate::drive::mount_point(node_dir);
+            view.mount(node_dir, &directory)?;
         } else {
-            view.set(Access::Write, [own, &directory]);
+            view.set_access(Access::Write, [node_dir, &directory]);
         }
         let policy = Policy {
             view,
-            directory,
+            working_dir: directory,
             has_network: dir.is_some(),
             is_traced: self.is_traced,
-            memory_bytes: u64::from(
+            max_memory_bytes: u64::from(
                 SETTINGS
                     .get()
-                    .and_then(|own| own.flags.memory_limit)
-                    .unwrap_or(MEMORY_MIB),
+                    .and_then(|settings| settings.flags.memory_limit)
+                    .unwrap_or(DEFAULT_MEMORY_LIMIT_MIB),
             ) << 20,
         };
         Sandbox::new(&policy, layers).map(Some)

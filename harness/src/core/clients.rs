@@ -1,4 +1,4 @@
-//! Clients: each stays with one node, has one outstanding request, and gives up after a while.
+//! Simulated clients. Each is bound to one node and has at most one pending request.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -6,157 +6,163 @@ use std::sync::Arc;
 use checker::run::{Invocation, OpError};
 use protocol::{Reply, Request};
 use serde_json::Value;
-use workloads::event::MessageStep;
+use workloads::event::MessageEventKind;
 use workloads::problem::Problem;
-use workloads::random::Stream;
-use workloads::{Answer, ClientView, Event, Generator, Op};
+use workloads::random::RandomStream;
+use workloads::{ClientContext, Event, GeneratedOp, Generator, OpOutcome};
 
 use super::lines::quote;
 use super::phases::Phase;
-use super::recorder::{Details, Message};
-use super::{Core, MS, TimeNs, Timer};
+use super::recorder::{Message, ProblemDetails};
+use super::{Engine, NS_PER_MS, TimeNs, Timer};
 use crate::plan::Plan;
 
-/// One client.
+/// A client that sends operations to one node, one at a time.
 pub(super) struct Client {
     pub(super) id: Arc<str>,
     node: usize,
     next_msg_id: u64,
-    waiting: Option<Waiting>,
-    /// The release of the lease that it holds; it does nothing else meanwhile.
-    expiry: Option<Op>,
-    /// Requests that were given up and may still be answered.
-    given_up: BTreeSet<u64>,
-    next_turn_ns: TimeNs,
+    pending: Option<PendingOp>,
+    /// The release operation for the lease it holds. It is inactive until the lease expires.
+    lease_release: Option<GeneratedOp>,
+    /// The `msg_id`s of abandoned requests, which may still get a late response.
+    abandoned: BTreeSet<u64>,
+    next_op_ns: TimeNs,
     timeout_armed: bool,
-    /// How many operations of the main phase were drawn for it.
-    drawn: u64,
-    pace: Stream,
-    ops: Stream,
+    /// Number of main-phase operations generated for this client, including skipped ones.
+    generated_ops: u64,
+    pace_rng: RandomStream,
+    op_rng: RandomStream,
 }
 
-struct Waiting {
+struct PendingOp {
     msg_id: u64,
-    /// The last answer that said to wait.
-    not_yet: Option<u64>,
+    /// The ID of the last response that asked the client to retry.
+    retry_response: Option<u64>,
     deadline_ns: TimeNs,
-    op: Op,
+    op: GeneratedOp,
     invocation: Invocation,
 }
 
 impl Client {
     fn is_idle(&self) -> bool {
-        self.waiting.is_none() && self.expiry.is_none()
+        self.pending.is_none() && self.lease_release.is_none()
     }
 
-    /// Whether a request of it to this node is open.
-    pub(super) fn waits_for(&self, node: usize) -> bool {
-        self.node == node && self.waiting.is_some()
+    /// Returns whether this client has a pending request to `node`.
+    pub(super) fn is_waiting_for(&self, node: usize) -> bool {
+        self.node == node && self.pending.is_some()
     }
 }
 
-/// Pause before a client asks again for an operation that was not done yet.
-const AGAIN_PAUSE_NS: TimeNs = 10 * MS;
-/// Number of timeouts within which such an operation must be done.
+/// Delay before a client retries an operation that the node has not finished yet.
+const RETRY_DELAY_NS: TimeNs = 10 * NS_PER_MS;
+/// Time limit for an operation and all its retries, as a multiple of the request timeout.
 const MAX_TIMEOUTS: u64 = 10;
 
-/// A client whose node is away tries again after this time, so that it does not spin.
-const DOWN_PAUSE_NS: TimeNs = 50 * MS;
+/// Backoff after a request to an unreachable node, so that the client does not spin.
+const NODE_DOWN_BACKOFF_NS: TimeNs = 50 * NS_PER_MS;
 
-/// All clients of a plan.
-pub(super) fn all(plan: &Plan, generator: &dyn Generator) -> Vec<Client> {
+/// Creates the clients of a plan and assigns them to nodes round-robin.
+pub(super) fn create_clients(plan: &Plan, generator: &dyn Generator) -> Vec<Client> {
     let client = |slot: usize| Client {
         id: generator.client_name(slot).into(),
         node: slot % plan.node_ids.len(),
         next_msg_id: 1,
-        waiting: None,
-        expiry: None,
-        given_up: BTreeSet::new(),
-        next_turn_ns: 0,
+        pending: None,
+        lease_release: None,
+        abandoned: BTreeSet::new(),
+        next_op_ns: 0,
         timeout_armed: false,
-        drawn: 0,
-        pace: plan.seed.stream(&format!("process/{slot}/pace")),
-        ops: plan.seed.stream(&format!("process/{slot}/ops")),
+        generated_ops: 0,
+        pace_rng: plan.seed.stream(&format!("process/{slot}/pace")),
+        op_rng: plan.seed.stream(&format!("process/{slot}/ops")),
     };
     (0..plan.options.client_count()).map(client).collect()
 }
 
-impl Core<'_> {
-    /// Lets clients begin: each at a random moment of its first gap.
+impl Engine<'_> {
+    /// Schedules each client's first operation after a random delay.
     pub(super) fn start_clients(&mut self) {
         if self.plan.options.rate == 0.0 {
             return;
         }
         for slot in 0..self.clients.len() {
-            let gap_ns = self.draw_gap_ns(slot) / 2;
-            self.clients[slot].next_turn_ns = self.now_ns + gap_ns;
-            self.timers.at(self.now_ns + gap_ns, Timer::Client(slot));
+            let gap_ns = self.sample_interval_ns(slot) / 2;
+            self.clients[slot].next_op_ns = self.now_ns + gap_ns;
+            self.timers
+                .schedule(self.now_ns + gap_ns, Timer::Client(slot));
         }
     }
 
-    /// The time between two operations of a client: uniform between 0 and twice the mean.
-    fn draw_gap_ns(&mut self, slot: usize) -> TimeNs {
+    /// Samples the interval between two operations of a client: uniform in [0, 2 * mean).
+    fn sample_interval_ns(&mut self, slot: usize) -> TimeNs {
         let mean_ns = self.clients.len() as f64 / self.plan.options.rate * 1e9;
-        (self.clients[slot].pace.unit() * 2.0 * mean_ns) as TimeNs
+        (self.clients[slot].pace_rng.next_f64() * 2.0 * mean_ns) as TimeNs
     }
 
-    /// A client's turn in the main phase.
-    pub(super) fn client_turn(&mut self, slot: usize) {
+    /// Generates and invokes the client's next main-phase operation, if the client is idle.
+    pub(super) fn on_client_timer(&mut self, slot: usize) {
         if !matches!(self.phase, Phase::Main { .. }) || !self.clients[slot].is_idle() {
             return;
         }
         let process = self.client_view(slot);
-        let gap_ns = self.draw_gap_ns(slot);
+        let gap_ns = self.sample_interval_ns(slot);
         let client = &mut self.clients[slot];
-        // A client that was late does not catch up: that would be a burst.
-        client.next_turn_ns = client.next_turn_ns.max(self.now_ns.saturating_sub(gap_ns)) + gap_ns;
-        let op = self.generator.next(process, &mut client.ops);
-        match op.filter(|_| self.is_issued(slot)) {
+        // A client that has fallen behind does not catch up, which would cause a burst.
+        client.next_op_ns = client.next_op_ns.max(self.now_ns.saturating_sub(gap_ns)) + gap_ns;
+        let op = self.generator.next(process, &mut client.op_rng);
+        match op.filter(|_| self.try_issue(slot)) {
             Some(op) => self.invoke(slot, op, false),
-            None => self.next_turn(slot),
+            None => self.schedule_next_op(slot),
         }
     }
 
-    /// Counts an operation that was drawn; false when the plan leaves it out. It lets the turn
-    /// pass, and so moves nothing else.
-    fn is_issued(&mut self, slot: usize) -> bool {
-        let number = self.clients[slot].drawn;
-        self.clients[slot].drawn += 1;
+    /// Counts a generated operation, and returns false if the plan skips it. A skipped operation
+    /// still uses its time slot, so the other operations keep their timing.
+    fn try_issue(&mut self, slot: usize) -> bool {
+        let number = self.clients[slot].generated_ops;
+        self.clients[slot].generated_ops += 1;
         !self.plan.left_out.contains(slot, number)
     }
 
-    fn client_view(&self, slot: usize) -> ClientView {
-        let nodes_talk = self.recorder.between_nodes > 0;
-        ClientView {
+    fn client_view(&self, slot: usize) -> ClientContext {
+        let has_peer_messages = self.recorder.peer_message_count > 0;
+        ClientContext {
             slot,
             node: self.clients[slot].node,
-            nodes_talk,
+            nodes_communicate: has_peer_messages,
         }
     }
 
-    /// The next operation of a client in the final phase. A node that is gone is asked once.
-    pub(super) fn final_read(&mut self, pass: u32, round: u32, slot: usize) -> Option<Op> {
-        if pass > 0 && self.nodes[self.clients[slot].node].is_gone() {
+    /// Returns a client's next final-phase operation. A dead node is read in the first pass only.
+    pub(super) fn next_final_read(
+        &mut self,
+        pass: u32,
+        round: u32,
+        slot: usize,
+    ) -> Option<GeneratedOp> {
+        if pass > 0 && self.nodes[self.clients[slot].node].is_dead() {
             return None;
         }
         let process = self.client_view(slot);
-        self.generator.final_read(pass, round, process)
+        self.generator.next_final_op(pass, round, process)
     }
 
-    fn next_turn(&mut self, slot: usize) {
-        let is_gone = self.nodes[self.clients[slot].node].is_gone();
+    fn schedule_next_op(&mut self, slot: usize) {
+        let is_gone = self.nodes[self.clients[slot].node].is_dead();
         if matches!(self.phase, Phase::Main { .. })
             && !is_gone
-            && self.clients[slot].expiry.is_none()
+            && self.clients[slot].lease_release.is_none()
         {
-            let at_ns = self.clients[slot].next_turn_ns.max(self.now_ns);
-            self.timers.at(at_ns, Timer::Client(slot));
+            let at_ns = self.clients[slot].next_op_ns.max(self.now_ns);
+            self.timers.schedule(at_ns, Timer::Client(slot));
         }
     }
 
-    /// Gives an operation its place in the history.
-    fn invocation(&mut self, slot: usize, op: &Op, is_final: bool) -> Invocation {
-        self.recorder.ops += 1;
+    /// Assigns an operation its history index and builds its invocation.
+    fn new_invocation(&mut self, slot: usize, op: &GeneratedOp, is_final: bool) -> Invocation {
+        self.recorder.op_count += 1;
         let (index, process) = self.recorder.history.invoke(slot);
         let node = self.clients[slot].node;
         Invocation {
@@ -172,13 +178,13 @@ impl Core<'_> {
         }
     }
 
-    /// A client begins an operation.
-    pub(super) fn invoke(&mut self, slot: usize, op: Op, is_final: bool) {
-        let mut invocation = self.invocation(slot, &op, is_final);
+    /// Records the invocation of `op` and sends its request. Fails it if the node is unreachable.
+    pub(super) fn invoke(&mut self, slot: usize, op: GeneratedOp, is_final: bool) {
+        let mut invocation = self.new_invocation(slot, &op, is_final);
         let node = self.clients[slot].node;
-        if let Some(why) = self.nodes[node].unreachable_because() {
+        if let Some(reason) = self.nodes[node].unreachable_reason() {
             self.emit(Event::Invoke(Box::new(invocation.clone())));
-            self.refuse(slot, &op, invocation, why);
+            self.fail_unreachable(slot, &op, invocation, reason);
             return;
         }
         let (src, dest) = (Arc::clone(&self.clients[slot].id), self.node_id(node));
@@ -186,47 +192,53 @@ impl Core<'_> {
         self.clients[slot].next_msg_id += 1;
         let message =
             self.recorder
-                .message(&src, &dest, Arc::from(op.request.to_raw(msg_id)), false);
+                .new_message(&src, &dest, Arc::from(op.request.to_raw(msg_id)), false);
         invocation.message = Some(message.id);
         self.emit(Event::Invoke(Box::new(invocation.clone())));
-        let deadline_ns = self.now_ns + self.plan.options.timeout * MS;
-        self.clients[slot].waiting = Some(Waiting {
+        let deadline_ns = self.now_ns + self.plan.options.timeout * NS_PER_MS;
+        self.clients[slot].pending = Some(PendingOp {
             msg_id,
-            not_yet: None,
+            retry_response: None,
             deadline_ns,
             op,
             invocation,
         });
         self.arm_timeout(slot, deadline_ns);
-        self.record_message(MessageStep::Send, &message, None);
+        self.record_message(MessageEventKind::Send, &message, None);
         self.deliver_to_node(node, &message);
     }
 
-    /// The node is not there: the request is never sent, so it certainly has no effect.
-    fn refuse(&mut self, slot: usize, op: &Op, invocation: Invocation, why: &str) {
+    /// Fails an operation whose node is unreachable. No request is sent, so it has no effect.
+    fn fail_unreachable(
+        &mut self,
+        slot: usize,
+        op: &GeneratedOp,
+        invocation: Invocation,
+        reason: &str,
+    ) {
         let error = OpError {
             code: None,
             name: "node-down".to_owned(),
-            text: why.to_owned(),
+            text: reason.to_owned(),
         };
         let process = self.client_view(slot);
-        self.generator.failed(process, op, &error);
-        self.complete(slot, invocation, Answer::Fail(error), None);
+        self.generator.on_op_error(process, op, &error);
+        self.complete(slot, invocation, OpOutcome::Fail(error), None);
         let client = &mut self.clients[slot];
-        client.next_turn_ns = client.next_turn_ns.max(self.now_ns + DOWN_PAUSE_NS);
-        self.next_turn(slot);
+        client.next_op_ns = client.next_op_ns.max(self.now_ns + NODE_DOWN_BACKOFF_NS);
+        self.schedule_next_op(slot);
     }
 
     fn arm_timeout(&mut self, slot: usize, deadline_ns: TimeNs) {
         if !std::mem::replace(&mut self.clients[slot].timeout_armed, true) {
-            self.timers.at(deadline_ns, Timer::Timeout(slot));
+            self.timers.schedule(deadline_ns, Timer::Timeout(slot));
         }
     }
 
-    /// One timer serves all requests of a client: it is set again when it comes too early.
-    pub(super) fn client_timeout(&mut self, slot: usize) {
+    /// Handles the client's single timeout timer, and re-arms it if the deadline has moved.
+    pub(super) fn on_client_timeout(&mut self, slot: usize) {
         self.clients[slot].timeout_armed = false;
-        let Some(deadline_ns) = self.clients[slot].waiting.as_ref().map(|w| w.deadline_ns) else {
+        let Some(deadline_ns) = self.clients[slot].pending.as_ref().map(|w| w.deadline_ns) else {
             return;
         };
         if deadline_ns > self.now_ns {
@@ -234,51 +246,51 @@ impl Core<'_> {
             return;
         }
         let mut text = format!("no answer within {} ms", self.plan.options.timeout);
-        if let Some(cause) = self.missing_newline(self.clients[slot].node) {
+        if let Some(cause) = self.describe_missing_newline(self.clients[slot].node) {
             text = format!("{cause}, so {text}");
         }
-        self.give_up(slot, "timeout", &text);
+        self.abandon_op(slot, "timeout", &text);
     }
 
-    /// Ends the open operation of a client without an answer.
-    fn give_up(&mut self, slot: usize, name: &str, text: &str) {
-        let Some(waiting) = self.clients[slot].waiting.take() else {
+    /// Completes a client's pending operation without a response: `fail` if read-only, else `info`.
+    fn abandon_op(&mut self, slot: usize, name: &str, text: &str) {
+        let Some(pending) = self.clients[slot].pending.take() else {
             return;
         };
-        self.clients[slot].given_up.insert(waiting.msg_id);
+        self.clients[slot].abandoned.insert(pending.msg_id);
         let error = OpError {
             code: None,
             name: name.to_owned(),
             text: text.to_owned(),
         };
         let process = self.client_view(slot);
-        self.generator.failed(process, &waiting.op, &error);
-        let answer = match waiting.op.is_read_only {
-            true => Answer::Fail(error),
-            false => Answer::Info(error),
+        self.generator.on_op_error(process, &pending.op, &error);
+        let completion = match pending.op.is_read_only {
+            true => OpOutcome::Fail(error),
+            false => OpOutcome::Info(error),
         };
-        self.complete(slot, waiting.invocation, answer, waiting.not_yet);
-        self.next_turn(slot);
+        self.complete(slot, pending.invocation, completion, pending.retry_response);
+        self.schedule_next_op(slot);
     }
 
-    /// Ends all open operations at a node that can no longer answer.
-    pub(super) fn fail_requests_to(&mut self, node: usize, why: &str) {
+    /// Abandons all pending operations on a node that can no longer respond.
+    pub(super) fn abandon_ops_on_node(&mut self, node: usize, reason: &str) {
         for slot in 0..self.clients.len() {
             if self.clients[slot].node == node {
-                self.give_up(slot, "node-lost", why);
+                self.abandon_op(slot, "node-lost", reason);
             }
         }
     }
 
-    /// Ends all open operations because the run ends.
-    pub(super) fn give_up_everything(&mut self, why: &str) {
+    /// Abandons all pending operations at the end of the run.
+    pub(super) fn abandon_all_ops(&mut self, reason: &str) {
         for slot in 0..self.clients.len() {
-            self.give_up(slot, "interrupted", why);
+            self.abandon_op(slot, "interrupted", reason);
         }
     }
 
-    /// A message that answers a request of a client.
-    pub(super) fn client_reply(
+    /// Handles a message to a client that responds to the request `msg_id`.
+    pub(super) fn on_client_reply(
         &mut self,
         slot: usize,
         from: usize,
@@ -286,50 +298,56 @@ impl Core<'_> {
         msg_id: u64,
     ) {
         let client = &mut self.clients[slot];
-        match client.waiting.take_if(|w| w.msg_id == msg_id) {
-            Some(waiting) => self.answered(slot, from, message, waiting),
-            None => self.unexpected_reply(slot, from, message, msg_id),
+        match client.pending.take_if(|w| w.msg_id == msg_id) {
+            Some(pending) => self.on_expected_reply(slot, from, message, pending),
+            None => self.on_unexpected_reply(slot, from, message, msg_id),
         }
     }
 
-    fn answered(&mut self, slot: usize, from: usize, message: &Message, waiting: Waiting) {
+    fn on_expected_reply(
+        &mut self,
+        slot: usize,
+        from: usize,
+        message: &Message,
+        pending: PendingOp,
+    ) {
         let process = self.client_view(slot);
         let reply = serde_json::from_str(message.body.get()).map(Reply::new);
         if let Ok(reply) = &reply
-            && let Some(request) = self.generator.ask_again(process, reply)
+            && let Some(request) = self.generator.follow_up_request(process, reply)
         {
-            self.wait_longer(slot, waiting, request, message.id);
+            self.schedule_retry(slot, pending, request, message.id);
             return;
         }
-        let Waiting { op, invocation, .. } = waiting;
+        let PendingOp { op, invocation, .. } = pending;
         let answer = match reply {
             Ok(reply) => {
-                let answer = self.generator.answer(process, &op, &reply);
+                let answer = self.generator.interpret_response(process, &op, &reply);
                 let about = (message, &op, invocation.index);
-                self.note_spellings(from, about, reply.spellings());
+                self.check_field_encodings(from, about, reply.into_encodings());
                 answer
             }
-            // Well-formed, but no text or not of this world: half a character, a thousand levels.
-            Err(error) => Answer::Malformed(format!("a body that can be read ({error})")),
+            // Valid JSON that serde_json rejects, such as a lone surrogate or very deep nesting.
+            Err(error) => OpOutcome::Malformed(format!("a body that can be read ({error})")),
         };
-        if let Answer::Malformed(expected) = &answer {
-            self.malformed_reply(from, message, &op, &invocation, expected);
-            let error = Answer::malformed(expected);
-            self.generator.failed(process, &op, &error);
+        if let OpOutcome::Malformed(expected) = &answer {
+            self.report_malformed_reply(from, message, &op, &invocation, expected);
+            let error = OpOutcome::malformed_error(expected);
+            self.generator.on_op_error(process, &op, &error);
         }
         let answer = self
-            .hold_lease(slot, invocation.time_ns)
-            .map_or_else(Answer::Fail, |()| answer);
+            .start_lease(slot, invocation.time_ns)
+            .map_or_else(OpOutcome::Fail, |()| answer);
         self.complete(slot, invocation, answer, Some(message.id));
-        self.next_turn(slot);
+        self.schedule_next_op(slot);
     }
 
-    /// A lease counts from its request, so one that is granted too late was never held.
-    fn hold_lease(&mut self, slot: usize, asked_ns: TimeNs) -> Result<(), OpError> {
-        let Some((release, lease_ns)) = self.generator.expiry(self.client_view(slot)) else {
+    /// Starts a granted lease. It runs from the request, so a late grant fails as expired.
+    fn start_lease(&mut self, slot: usize, requested_ns: TimeNs) -> Result<(), OpError> {
+        let Some((release, lease_ns)) = self.generator.lease_expiry(self.client_view(slot)) else {
             return Ok(());
         };
-        if asked_ns + lease_ns <= self.now_ns {
+        if requested_ns + lease_ns <= self.now_ns {
             let text = "the lease was over when its answer came".to_owned();
             return Err(OpError {
                 code: None,
@@ -337,75 +355,87 @@ impl Core<'_> {
                 text,
             });
         }
-        self.clients[slot].expiry = Some(release);
-        self.timers.at(asked_ns + lease_ns, Timer::Expiry(slot));
+        self.clients[slot].lease_release = Some(release);
+        self.timers
+            .schedule(requested_ns + lease_ns, Timer::LeaseExpiry(slot));
         Ok(())
     }
 
-    /// Records a release for which no message is sent.
-    pub(super) fn lease_expires(&mut self, slot: usize) {
-        if let Some(release) = self.clients[slot].expiry.take() {
-            let invocation = self.invocation(slot, &release, false);
+    /// Records the release of an expired lease in the history. No message is sent.
+    pub(super) fn on_lease_expired(&mut self, slot: usize) {
+        if let Some(release) = self.clients[slot].lease_release.take() {
+            let invocation = self.new_invocation(slot, &release, false);
             self.emit(Event::Invoke(Box::new(invocation.clone())));
-            self.complete(slot, invocation, Answer::Ok(release.value), None);
-            self.next_turn(slot);
+            self.complete(slot, invocation, OpOutcome::Ok(release.value), None);
+            self.schedule_next_op(slot);
         }
     }
 
-    /// An operation is not done yet: another request follows after a pause.
-    fn wait_longer(&mut self, slot: usize, waiting: Waiting, request: Request, answer: u64) {
-        let timeout_ns = self.plan.options.timeout * MS;
-        let last_ns = waiting.invocation.time_ns + MAX_TIMEOUTS * timeout_ns;
-        self.clients[slot].waiting = Some(Waiting {
+    /// Schedules a follow-up request for an operation that the node has not finished yet.
+    fn schedule_retry(
+        &mut self,
+        slot: usize,
+        pending: PendingOp,
+        request: Request,
+        response_id: u64,
+    ) {
+        let timeout_ns = self.plan.options.timeout * NS_PER_MS;
+        let last_ns = pending.invocation.time_ns + MAX_TIMEOUTS * timeout_ns;
+        self.clients[slot].pending = Some(PendingOp {
             msg_id: 0,
-            not_yet: Some(answer),
+            retry_response: Some(response_id),
             deadline_ns: last_ns.min(self.now_ns + timeout_ns),
-            op: Op {
+            op: GeneratedOp {
                 request,
-                ..waiting.op
+                ..pending.op
             },
-            ..waiting
+            ..pending
         });
         self.timers
-            .at(self.now_ns + AGAIN_PAUSE_NS, Timer::Again(slot));
+            .schedule(self.now_ns + RETRY_DELAY_NS, Timer::Retry(slot));
     }
 
-    /// Sends the request that follows an answer that said to wait.
-    pub(super) fn ask_again(&mut self, slot: usize) {
+    /// Sends the follow-up request that `schedule_retry` prepared, if it is still pending.
+    pub(super) fn send_retry(&mut self, slot: usize) {
         let client = &mut self.clients[slot];
-        let Some(waiting) = client.waiting.as_mut().filter(|w| w.msg_id == 0) else {
+        let Some(pending) = client.pending.as_mut().filter(|w| w.msg_id == 0) else {
             return;
         };
-        waiting.msg_id = client.next_msg_id;
+        pending.msg_id = client.next_msg_id;
         client.next_msg_id += 1;
-        let body = Arc::from(waiting.op.request.to_raw(waiting.msg_id));
+        let body = Arc::from(pending.op.request.to_raw(pending.msg_id));
         let (src, node) = (Arc::clone(&client.id), client.node);
         let dest = self.node_id(node);
-        let message = self.recorder.message(&src, &dest, body, false);
-        self.record_message(MessageStep::Send, &message, None);
+        let message = self.recorder.new_message(&src, &dest, body, false);
+        self.record_message(MessageEventKind::Send, &message, None);
         self.deliver_to_node(node, &message);
     }
 
-    fn malformed_reply(
+    fn report_malformed_reply(
         &mut self,
         from: usize,
         message: &Message,
-        op: &Op,
+        op: &GeneratedOp,
         invocation: &Invocation,
         expected: &str,
     ) {
-        let exchange = self.exchange(from, message, op);
-        let what = format!("{exchange}; expected {expected}.");
-        let details = Details {
+        let exchange = self.describe_exchange(from, message, op);
+        let description = format!("{exchange}; expected {expected}.");
+        let details = ProblemDetails {
             hint: None,
             message: Some(message.id),
             op: Some(invocation.index),
         };
-        self.problem(from, Problem::MalformedReply, what, details);
+        self.report_problem(from, Problem::MalformedReply, description, details);
     }
 
-    /// A request and its answer, as the beginning of a sentence.
-    pub(super) fn exchange(&self, from: usize, message: &Message, op: &Op) -> String {
+    /// Describes a request and its response, for use at the start of a problem description.
+    pub(super) fn describe_exchange(
+        &self,
+        from: usize,
+        message: &Message,
+        op: &GeneratedOp,
+    ) -> String {
         let request = Value::Object(op.request.body.clone()).to_string();
         format!(
             "{} answered {} with {}",
@@ -415,36 +445,41 @@ impl Core<'_> {
         )
     }
 
-    fn unexpected_reply(&mut self, slot: usize, from: usize, message: &Message, msg_id: u64) {
+    fn on_unexpected_reply(&mut self, slot: usize, from: usize, message: &Message, msg_id: u64) {
         let client = &mut self.clients[slot];
-        let problem = if client.given_up.remove(&msg_id) {
+        let problem = if client.abandoned.remove(&msg_id) {
             Problem::LateReply
         } else if msg_id >= 1 && msg_id < client.next_msg_id {
-            Problem::SecondReply
+            Problem::DuplicateReply
         } else {
-            Problem::ReplyToNobody
+            Problem::UnsolicitedReply
         };
-        self.report_reply(from, message, problem);
+        self.report_unexpected_reply(from, message, problem);
     }
 
-    /// Reports an answer that no client waits for.
-    pub(super) fn report_reply(&mut self, from: usize, message: &Message, problem: Problem) {
-        let trouble = match problem {
+    /// Reports a response that is late, a duplicate, or matches no request.
+    pub(super) fn report_unexpected_reply(
+        &mut self,
+        from: usize,
+        message: &Message,
+        problem: Problem,
+    ) {
+        let detail = match problem {
             Problem::LateReply => "that had been given up",
-            Problem::SecondReply => "that was answered already",
+            Problem::DuplicateReply => "that was answered already",
             _ => "that it was never sent",
         };
-        let what = format!(
-            "{} answered a request of {} {trouble}: {}.",
+        let description = format!(
+            "{} answered a request of {} {detail}: {}.",
             self.nodes[from].id,
             message.dest,
             quote(message.body.get().as_bytes())
         );
-        let details = Details {
+        let details = ProblemDetails {
             message: Some(message.id),
-            ..Details::default()
+            ..ProblemDetails::default()
         };
-        self.problem(from, problem, what, details);
+        self.report_problem(from, problem, description, details);
     }
 
     /// Records the completion of an operation.
@@ -452,17 +487,17 @@ impl Core<'_> {
         &mut self,
         slot: usize,
         invocation: Invocation,
-        answer: Answer,
+        completion: OpOutcome,
         message: Option<u64>,
     ) {
         let history = &mut self.recorder.history;
-        let operation = history.complete(slot, invocation, answer, message, self.now_ns);
-        self.count_unanswered(self.clients[slot].node, &operation);
+        let operation = history.complete(slot, invocation, completion, message, self.now_ns);
+        self.track_unanswered_read(self.clients[slot].node, &operation);
         self.emit(Event::Complete(Box::new(operation)));
     }
 
-    /// Whether no operation is open.
-    pub(super) fn all_idle(&self) -> bool {
+    /// Returns whether no client has a pending operation or holds a lease.
+    pub(super) fn all_clients_idle(&self) -> bool {
         self.clients.iter().all(Client::is_idle)
     }
 }

@@ -1,62 +1,68 @@
-//! The directed links between all places. A link is made with its first message: of the million
-//! that a thousand nodes have, few are used.
+//! The table of directed links between endpoints (nodes and services). Links are created on first
+//! use, because 1,000 nodes have a million links and use few of them.
 
 use std::collections::BTreeMap;
 
-use workloads::random::{Seed, Stream};
+use workloads::random::{RandomStream, Seed};
 
 use crate::plan::LinkEffect;
 
-/// All links, each with a `T`. The link from `a` to `b` has the number `a * places + b`.
-pub(super) struct Links<T> {
+/// All directed links, each with a state `T`. The link from `a` to `b` has the index `a * n + b`,
+/// where `n` is the number of endpoints.
+pub(super) struct LinkTable<T> {
     seed: Seed,
     names: Vec<String>,
-    made: Vec<Option<Box<(T, Stream)>>>,
-    /// The active faults by their index in the plan, each with the links that it hits.
+    links: Vec<Option<Box<(T, RandomStream)>>>,
+    /// The active faults by plan index, each with its effect and a mask of the affected links.
     faults: BTreeMap<usize, (LinkEffect, Vec<bool>)>,
 }
 
-impl<T: Default> Links<T> {
+impl<T: Default> LinkTable<T> {
     pub(super) fn new(seed: Seed, names: Vec<String>) -> Self {
         Self {
             seed,
-            made: (0..names.len() * names.len()).map(|_| None).collect(),
+            links: (0..names.len() * names.len()).map(|_| None).collect(),
             names,
             faults: BTreeMap::new(),
         }
     }
 
-    /// A link, and the random stream that belongs to it.
-    pub(super) fn at(&mut self, link: usize) -> &mut (T, Stream) {
-        self.made[link].get_or_insert_with(|| {
-            let places = self.names.len();
-            let (from, to) = (&self.names[link / places], &self.names[link % places]);
+    /// Returns a link's state and random stream, creating them on first use.
+    pub(super) fn get_or_init(&mut self, link: usize) -> &mut (T, RandomStream) {
+        self.links[link].get_or_insert_with(|| {
+            let endpoints = self.names.len();
+            let (from, to) = (&self.names[link / endpoints], &self.names[link % endpoints]);
             Box::new((T::default(), self.seed.stream(&format!("link/{from}>{to}"))))
         })
     }
 
-    /// The links that were used, by number.
-    pub(super) fn used(&self) -> impl Iterator<Item = &T> {
-        self.made.iter().flatten().map(|link| &link.0)
+    /// Iterates over the links that have been used, in index order.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
+        self.links.iter().flatten().map(|link| &link.0)
     }
 
-    /// A fault begins on these links (from, to).
-    pub(super) fn disturb(&mut self, fault: usize, links: &[(usize, usize)], effect: LinkEffect) {
-        let mut is_hit = vec![false; self.made.len()];
+    /// Activates a fault on `links`, given as `(from, to)` pairs.
+    pub(super) fn add_fault(&mut self, fault: usize, links: &[(usize, usize)], effect: LinkEffect) {
+        let mut is_affected = vec![false; self.links.len()];
         for (from, to) in links {
-            is_hit[from * self.names.len() + to] = true;
+            is_affected[from * self.names.len() + to] = true;
         }
-        self.faults.insert(fault, (effect, is_hit));
+        self.faults.insert(fault, (effect, is_affected));
     }
 
-    /// A fault ends.
-    pub(super) fn heal(&mut self, fault: usize) {
+    /// Deactivates the fault with this plan index.
+    pub(super) fn remove_fault(&mut self, fault: usize) {
         self.faults.remove(&fault);
     }
 
-    /// What the active faults do to a link together. O(active faults).
+    /// Returns the combined effect of the active faults on a link, in O(active faults).
     pub(super) fn effect(&self, link: usize) -> LinkEffect {
-        let hitting = self.faults.values().filter(|(_, is_hit)| is_hit[link]);
-        hitting.fold(LinkEffect::default(), |all, (effect, _)| all.and(*effect))
+        let applicable = self
+            .faults
+            .values()
+            .filter(|(_, is_affected)| is_affected[link]);
+        applicable.fold(LinkEffect::default(), |all, (effect, _)| {
+            all.combine(*effect)
+        })
     }
 }

@@ -1,22 +1,23 @@
-//! The run as one state machine: `step(now, input) -> outputs`, without clock and I/O.
+//! A run as a sans-I/O state machine: `step(now, input) -> outputs`.
 //!
-//! A driver feeds it what nodes do and the time, and carries out its [`Output`]s: start, stop and
-//! signal processes, write lines to them, consume [`Event`]s. Given the same plan and the same
-//! inputs at the same times it does the same, whatever drives it.
+//! A driver supplies the time and the events of nodes, and executes the resulting [`Output`]s: it
+//! starts, stops and signals processes, writes lines to them, and consumes [`Event`]s. The engine
+//! is deterministic. The same plan and the same inputs at the same times produce the same outputs
+//! under any driver.
 //!
-//! - `admin`: the requests of the harness itself.
-//! - `nodes`: start, `init`, set-up, death and restart of nodes; the barrier.
-//! - `clients`: one outstanding request each, time-outs, answers.
-//! - `router`: one queue per directed link, latency, and what faults do to messages.
-//! - `services`: `lin-kv` and the others, which nodes can ask.
+//! - `admin`: the harness's own `init` and setup requests.
+//! - `nodes`: startup, initialization, exit and restart of nodes, and the startup barrier.
+//! - `clients`: requests, timeouts and responses, with one outstanding request per client.
+//! - `router`: one queue per directed link, latency, and the effect of faults on messages.
+//! - `services`: `lin-kv` and the other services that nodes can call.
 //! - `service_memory`: the memory budget of services.
 //! - `links`: the table of links, and the faults that are active on them.
-//! - `nemesis`: begins and ends the planned faults.
+//! - `nemesis`: starts and ends the planned faults.
 //! - `phases`: boot, main, recovery, final reads.
 //! - `recorder`: numbers messages and operations and emits events.
-//! - `spelling`: what stricter clients would refuse in answers.
-//! - `storm`: notices nodes that write without end.
-//! - `endless`: notices nodes that compute without end.
+//! - `spelling`: detects response fields that stricter clients would reject.
+//! - `storm`: detects message storms.
+//! - `endless`: detects infinite loops.
 
 mod admin;
 mod advice;
@@ -36,55 +37,59 @@ mod storm;
 mod timers;
 
 use bytes::Bytes;
-use workloads::run_checks::{Judgement, RunChecks};
-use workloads::{Event, Generator, Setup, Workload};
+use workloads::run_checks::{RunChecks, RunReport};
+use workloads::{Event, Generator, RunSetup, Workload};
 
-use crate::plan::{ClockChange, Plan};
+use crate::plan::{ClockSkew, Plan};
 use crate::supervisor::Language;
 use clients::Client;
-pub use endless::{Computation, ComputingLimits};
+pub use endless::{Computation, ComputeLimits};
 use nemesis::Nemesis;
 use nodes::Node;
 use phases::Phase;
 use recorder::Recorder;
 use router::Router;
-pub use storm::LINES_PER_VIRTUAL_SECOND;
-use storm::StormWatch;
-use timers::{Timer, Timers};
+pub use storm::MAX_LINES_PER_VIRTUAL_SECOND;
+use storm::StormDetector;
+use timers::{Timer, TimerQueue};
 
-/// Nanoseconds since the run began.
+/// Nanoseconds since the start of the run.
 pub type TimeNs = u64;
 
-pub(crate) const MS: TimeNs = 1_000_000;
+/// One millisecond, in nanoseconds.
+pub(crate) const NS_PER_MS: TimeNs = 1_000_000;
 
-/// What happened outside.
+/// An external event that the driver passes to the engine. The first field is the index of the
+/// node, where there is one.
 #[derive(Debug)]
 pub enum Input<'a> {
-    /// A node's process runs.
+    /// A node's process has started.
     Started(usize),
-    /// A node's process could not be started: why, and what to do.
+    /// A node's process could not be started. Contains the error message and a hint.
     StartFailed(usize, String, String),
     /// A node wrote a line (without its newline).
     Line(usize, &'a [u8]),
-    /// A node wrote a line beyond the limit: its beginning and the limit.
+    /// A node wrote a line that exceeds the length limit. Contains the start of the line and the
+    /// limit.
     LineTooLong(usize, &'a [u8], usize),
-    /// A node ended in the middle of a line.
-    HalfLine(usize, &'a [u8]),
-    /// A node's process ended: how, for people, and the error that it ended with.
+    /// A node exited in the middle of a line.
+    PartialLine(usize, &'a [u8]),
+    /// A node's process exited. Contains a description of the exit status, and the error that the
+    /// node printed, if any.
     Exited(usize, String, Option<String>),
-    /// A line could not be handed to a node because it does not read.
+    /// A line could not be delivered because the node is not reading its stdin.
     NotReading(usize),
     /// A node has spent CPU time without a single system call.
     Computing(usize, Computation),
-    /// Nothing but time has passed.
+    /// Time has passed without any other event.
     Tick,
-    /// The run shall end now, for this reason. Pending operations are indeterminate.
+    /// The run must stop now, for the given reason. Pending operations become indeterminate.
     Interrupt(String),
-    /// Nothing is due ever again.
+    /// No further events can occur.
     Idle,
 }
 
-/// What shall be done.
+/// An action that the driver must execute.
 #[derive(Debug)]
 pub enum Output {
     /// Start a node's process.
@@ -93,76 +98,78 @@ pub enum Output {
     Send(usize, Bytes),
     /// Kill a node's process.
     Kill(usize),
-    /// Stop a node's process.
+    /// Suspend a node's process.
     Pause(usize),
-    /// Continue a node's process.
+    /// Resume a suspended node's process.
     Resume(usize),
-    /// From now on a node's clocks go like this, also after it was started again.
-    Skew(usize, ClockChange),
-    /// Something happened: for checks, history, journal, progress.
+    /// Apply clock skew to a node. The skew persists across restarts.
+    Skew(usize, ClockSkew),
+    /// Pass an event on to the history, the journal and the progress display.
     Event(Event),
-    /// The run is over.
+    /// The run has finished.
     Done,
 }
 
-/// What the driver decides about a run, because it depends on the machine or the program.
+/// Settings that the driver chooses, because they depend on the machine or the program.
 #[derive(Debug, Clone, Copy)]
 pub struct HostLimits {
-    /// Maximum number of nodes between start and `init_ok` at a time, so that many slow
-    /// runtimes do not starve each other.
-    pub starting_at_once: usize,
-    /// The program's language, if its name tells.
+    /// Maximum number of nodes that have been started but have not sent `init_ok` yet. Keeps slow
+    /// runtimes from starving each other.
+    pub max_concurrent_starts: usize,
+    /// The program's language, if it can be inferred from the name.
     pub language: Option<&'static Language>,
-    /// When nodes write more lines than this within a second, and thousands for each operation,
-    /// the run ends. Where a second takes a second, such storms are only remarked on.
-    pub lines_per_second: Option<u64>,
+    /// The message storm threshold. The run is aborted if nodes write more lines than this in one
+    /// second, and thousands per operation. With `None`, as in real time, a storm is reported but
+    /// does not abort the run.
+    pub max_lines_per_second: Option<u64>,
 }
 
-/// A run that was judged.
+/// The check results of a finished run.
 #[derive(Debug)]
-pub struct Judged {
+pub struct EngineOutcome {
     /// The results of all checks, and statistics.
-    pub judgement: Judgement,
-    /// When the first violation ended the run, if it should.
-    pub violated_ns: Option<TimeNs>,
-    /// The limit that ended the run early, if one of the core's own did.
-    pub limit: Option<String>,
+    pub report: RunReport,
+    /// The time of the violation that stopped the run, if `stop_on_violation` is set and one
+    /// occurred.
+    pub violation_time_ns: Option<TimeNs>,
+    /// A description of the engine's resource limit that stopped the run early, if any.
+    pub exceeded_limit: Option<String>,
 }
 
-/// The state machine.
-pub struct Core<'a> {
+/// The state machine of a run. Performs no I/O and reads no clock.
+pub struct Engine<'a> {
     plan: &'a Plan,
     limits: HostLimits,
     generator: Box<dyn Generator>,
     checks: RunChecks,
-    /// When a violation ended the run, if it should.
-    violated_ns: Option<TimeNs>,
+    /// The time of the violation that stopped the run, if `stop_on_violation` is set.
+    violation_time_ns: Option<TimeNs>,
     nodes: Vec<Node>,
     clients: Vec<Client>,
-    admin: admin::Admin,
+    admin: admin::AdminClient,
     router: Router,
-    services: services::Hosted,
+    services: services::ServiceHost,
     recorder: Recorder,
-    storm: StormWatch,
-    left_out: spelling::LeftOut,
-    timers: Timers,
+    storm: StormDetector,
+    omitted_fields: spelling::OmittedFields,
+    timers: TimerQueue,
     nemesis: Nemesis,
     phase: Phase,
-    /// See [`Workload::converges_by_itself`].
-    converges_by_itself: bool,
-    /// Number of operations of the last final pass that nodes did not answer.
-    unanswered: u64,
-    /// What a node did that ends the run, if one did.
-    over: Option<&'static str>,
+    /// See [`Workload::converges_without_reads`].
+    converges_without_reads: bool,
+    /// Number of operations in the latest pass of final reads that got no response.
+    unanswered_final_ops: u64,
+    /// The reason to abort the run, if a node's behaviour requires it.
+    abort_reason: Option<&'static str>,
     now_ns: TimeNs,
-    out: Vec<Output>,
+    outputs: Vec<Output>,
 }
 
-impl<'a> Core<'a> {
-    /// A run that has not begun; [`Core::begin`] begins it.
+impl<'a> Engine<'a> {
+    /// Creates the engine for a plan. Call `start` to start the run.
     #[must_use]
     pub fn new(plan: &'a Plan, workload: &'static Workload, limits: HostLimits) -> Self {
-        let setup = Setup {
+        let setup = RunSetup {
             options: &plan.options,
             node_ids: &plan.node_ids,
         };
@@ -171,84 +178,90 @@ impl<'a> Core<'a> {
             plan,
             limits,
             checks: RunChecks::new(workload, &setup),
-            violated_ns: None,
+            violation_time_ns: None,
             nodes: plan.node_ids.iter().map(|id| Node::new(id)).collect(),
-            clients: clients::all(plan, &*generator),
+            clients: clients::create_clients(plan, &*generator),
             generator,
-            admin: admin::Admin::new(),
+            admin: admin::AdminClient::new(),
             router: Router::new(plan),
-            services: services::Hosted::new(plan),
+            services: services::ServiceHost::new(plan),
             recorder: Recorder::new(plan.options.client_count()),
-            storm: StormWatch::new(plan, limits.lines_per_second),
-            left_out: spelling::LeftOut::new(),
-            timers: Timers::default(),
+            storm: StormDetector::new(plan, limits.max_lines_per_second),
+            omitted_fields: spelling::OmittedFields::new(),
+            timers: TimerQueue::default(),
             nemesis: Nemesis::default(),
             phase: Phase::Boot,
-            converges_by_itself: workload.converges_by_itself(),
-            unanswered: 0,
-            over: None,
+            converges_without_reads: workload.converges_without_reads(),
+            unanswered_final_ops: 0,
+            abort_reason: None,
             now_ns: 0,
-            out: Vec::new(),
+            outputs: Vec::new(),
         }
     }
 
-    /// Begins the run: the first nodes are started.
-    pub fn begin(&mut self, out: &mut Vec<Output>) {
-        self.start_waiting_nodes();
-        out.append(&mut self.out);
+    /// Starts the run, and appends the actions that start the first nodes to `out`.
+    pub fn start(&mut self, out: &mut Vec<Output>) {
+        self.start_queued_nodes();
+        out.append(&mut self.outputs);
     }
 
-    /// Takes one input, and does everything that is due by `now_ns`.
+    /// Fires the timers that are due at `now_ns`, handles `input`, and appends the resulting
+    /// actions to `out`.
     pub fn step(&mut self, now_ns: TimeNs, input: Input<'_>, out: &mut Vec<Output>) {
-        // Time never goes back, whatever the driver's clock does.
+        // Keep time monotonic even if the driver's clock goes backwards.
         self.now_ns = self.now_ns.max(now_ns);
         if self.phase != Phase::Done {
             self.run_timers();
         }
         if self.phase != Phase::Done {
-            self.take(input);
+            self.on_input(input);
             self.advance_phase();
         }
-        out.append(&mut self.out);
+        out.append(&mut self.outputs);
     }
 
-    /// When the next [`Input::Tick`] is needed at the latest.
+    /// Returns the time at which the driver must send the next [`Input::Tick`], unless another
+    /// input comes first.
     #[must_use]
     pub fn next_deadline_ns(&self) -> Option<TimeNs> {
         match self.phase {
             Phase::Done => None,
-            _ => self.timers.next_ns(),
+            _ => self.timers.next_deadline_ns(),
         }
     }
 
-    /// How far the run is, for a progress line.
+    /// Returns the name of the current phase and the current time, for the progress display.
     #[must_use]
     pub fn progress(&self) -> (&'static str, TimeNs) {
-        (self.phase.word(), self.now_ns)
+        (self.phase.as_str(), self.now_ns)
     }
 
     /// Returns whether a node's behaviour ended the run early.
     #[must_use]
     pub fn was_aborted(&self) -> bool {
-        self.over.is_some()
+        self.abort_reason.is_some()
     }
 
-    fn take(&mut self, input: Input<'_>) {
+    fn on_input(&mut self, input: Input<'_>) {
         match input {
-            Input::Started(node) => self.node_started(node),
-            Input::StartFailed(node, what, hint) => self.node_start_failed(node, &what, &hint),
-            Input::Line(node, line) => self.line(node, line),
-            Input::LineTooLong(node, prefix, limit) => self.line_too_long(node, prefix, limit),
-            Input::HalfLine(node, half) => self.half_line(node, half),
-            Input::Exited(node, how, error) => self.node_exited(node, &how, error.as_deref()),
-            Input::NotReading(node) => self.node_not_reading(node),
-            Input::Computing(node, computation) => self.node_computing(node, computation),
+            Input::Started(node) => self.on_node_started(node),
+            Input::StartFailed(node, message, hint) => {
+                self.on_node_start_failed(node, &message, &hint)
+            }
+            Input::Line(node, line) => self.on_line(node, line),
+            Input::LineTooLong(node, prefix, limit) => self.on_line_too_long(node, prefix, limit),
+            Input::PartialLine(node, partial) => self.on_partial_line(node, partial),
+            Input::Exited(node, status, error) => {
+                self.on_node_exited(node, &status, error.as_deref())
+            }
+            Input::NotReading(node) => self.on_node_stdin_full(node),
+            Input::Computing(node, computation) => self.on_node_computing(node, computation),
             Input::Tick => {}
             Input::Interrupt(reason) => {
-                self.checks.interrupted();
+                self.checks.on_interrupt();
                 self.interrupt(&reason);
             }
-            // The core would wait for a node for ever.
+            // Otherwise the engine would wait forever for a node.
             Input::Idle => self.interrupt("nothing is left to happen"),
         }
     }
@@ -256,14 +269,14 @@ impl<'a> Core<'a> {
     fn run_timers(&mut self) {
         while let Some(timer) = self.timers.pop_due(self.now_ns) {
             match timer {
-                Timer::Client(slot) => self.client_turn(slot),
-                Timer::Timeout(slot) => self.client_timeout(slot),
-                Timer::Again(slot) => self.ask_again(slot),
-                Timer::Expiry(slot) => self.lease_expires(slot),
+                Timer::Client(slot) => self.on_client_timer(slot),
+                Timer::Timeout(slot) => self.on_client_timeout(slot),
+                Timer::Retry(slot) => self.send_retry(slot),
+                Timer::LeaseExpiry(slot) => self.on_lease_expired(slot),
                 Timer::Link(link) => self.deliver_due(link),
-                Timer::Ready(node, incarnation) => self.node_ready_deadline(node, incarnation),
-                Timer::FaultBegins(index) => self.fault_begins(index),
-                Timer::FaultEnds(index) => self.fault_ends(index),
+                Timer::ReadyTimeout(node, incarnation) => self.on_ready_timeout(node, incarnation),
+                Timer::FaultStart(index) => self.start_fault(index),
+                Timer::FaultEnd(index) => self.stop_fault(index),
                 Timer::Phase => {}
             }
             self.advance_phase();
@@ -275,22 +288,22 @@ impl<'a> Core<'a> {
 
     fn emit(&mut self, event: Event) {
         self.checks.on_event(&event);
-        let ends_run = self.plan.options.stop_on_violation && self.violated_ns.is_none();
+        let ends_run = self.plan.options.stop_on_violation && self.violation_time_ns.is_none();
         if ends_run && self.checks.is_violated() {
-            self.violated_ns = Some(event.time_ns());
-            self.checks.interrupted();
-            self.over = Some("the run was stopped at its first violation");
+            self.violation_time_ns = Some(event.time_ns());
+            self.checks.on_interrupt();
+            self.abort_reason = Some("the run was stopped at its first violation");
         }
-        self.out.push(Output::Event(event));
+        self.outputs.push(Output::Event(event));
     }
 
-    /// Judges the run, which must be over.
+    /// Completes the checks and returns their results. The run must have finished.
     #[must_use]
-    pub fn finish(self) -> Judged {
-        Judged {
-            judgement: self.checks.finish(),
-            violated_ns: self.violated_ns,
-            limit: self.services.memory.exceeded(),
+    pub fn finish(self) -> EngineOutcome {
+        EngineOutcome {
+            report: self.checks.finish(),
+            violation_time_ns: self.violation_time_ns,
+            exceeded_limit: self.services.memory.limit_error(),
         }
     }
 }

@@ -1,43 +1,44 @@
-//! Begins and ends the planned faults.
+//! The nemesis, which injects and heals the planned faults.
 
 use std::collections::BTreeSet;
 
 use workloads::event::NodeEventKind;
 
 use super::phases::Phase;
-use super::{Core, Output, Timer};
-use crate::plan::{ClockChange, FaultAction};
+use super::{Engine, Output, Timer};
+use crate::plan::{ClockSkew, FaultAction};
 
-/// Which planned faults are active, by index.
+/// The set of active faults, as indices into the plan.
 #[derive(Debug, Default)]
 pub(super) struct Nemesis {
     pub(super) active: BTreeSet<usize>,
 }
 
-impl Core<'_> {
-    /// Arms all faults; their times are counted from now.
-    pub(super) fn arm_faults(&mut self) {
+impl Engine<'_> {
+    /// Schedules all planned faults, relative to the current time.
+    pub(super) fn schedule_faults(&mut self) {
         for (index, fault) in self.plan.faults.iter().enumerate() {
             self.timers
-                .at(self.now_ns + fault.begin_ns, Timer::FaultBegins(index));
+                .schedule(self.now_ns + fault.begin_ns, Timer::FaultStart(index));
         }
     }
 
-    pub(super) fn fault_begins(&mut self, index: usize) {
+    /// Injects a planned fault and schedules its end. Does nothing outside the main phase.
+    pub(super) fn start_fault(&mut self, index: usize) {
         if !matches!(self.phase, Phase::Main { .. }) {
             return;
         }
         let plan = self.plan;
         let fault = &plan.faults[index];
-        self.timers.at(
+        self.timers.schedule(
             self.now_ns + fault.end_ns - fault.begin_ns,
-            Timer::FaultEnds(index),
+            Timer::FaultEnd(index),
         );
         self.nemesis.active.insert(index);
         self.record_fault(fault, true);
         match &fault.action {
             FaultAction::Links { links, effect } => {
-                self.router.links.disturb(index, links, *effect);
+                self.router.links.add_fault(index, links, *effect);
             }
             FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.kill_node(n)),
             FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.pause_node(n)),
@@ -45,7 +46,8 @@ impl Core<'_> {
         }
     }
 
-    pub(super) fn fault_ends(&mut self, index: usize) {
+    /// Heals a fault if it is still active.
+    pub(super) fn stop_fault(&mut self, index: usize) {
         if !self.nemesis.active.remove(&index) {
             return;
         }
@@ -53,47 +55,47 @@ impl Core<'_> {
         let fault = &plan.faults[index];
         self.record_fault(fault, false);
         match &fault.action {
-            FaultAction::Links { .. } => self.router.links.heal(index),
+            FaultAction::Links { .. } => self.router.links.remove_fault(index),
             FaultAction::Kill(nodes) => nodes.iter().for_each(|&n| self.restart_node(n)),
             FaultAction::Pause(nodes) => nodes.iter().for_each(|&n| self.resume_node(n)),
-            FaultAction::Skew { nodes, .. } => self.skew_nodes(nodes, ClockChange::default()),
+            FaultAction::Skew { nodes, .. } => self.skew_nodes(nodes, ClockSkew::default()),
         }
     }
 
-    /// Ends every fault that is still active.
-    pub(super) fn heal_everything(&mut self) {
+    /// Heals all active faults.
+    pub(super) fn heal_all_faults(&mut self) {
         for index in self.nemesis.active.clone() {
-            self.fault_ends(index);
+            self.stop_fault(index);
         }
     }
 
-    /// Clocks belong to the place where a node lives, so it need not be there.
-    fn skew_nodes(&mut self, nodes: &[usize], change: ClockChange) {
+    /// Skews the clocks of `nodes`. A clock belongs to the host, so the node need not be running.
+    fn skew_nodes(&mut self, nodes: &[usize], change: ClockSkew) {
         let skews = nodes.iter().map(|&node| Output::Skew(node, change));
-        self.out.extend(skews);
+        self.outputs.extend(skews);
     }
 
     fn kill_node(&mut self, node: usize) {
         if self.nodes[node].kill() {
-            self.record_node(node, NodeEventKind::Killed);
-            self.out.push(Output::Kill(node));
-            self.drop_held(node, "the node was killed");
-            self.fail_requests_to(node, "the node was killed before it answered");
+            self.record_node_event(node, NodeEventKind::Killed);
+            self.outputs.push(Output::Kill(node));
+            self.drop_held_messages(node, "the node was killed");
+            self.abandon_ops_on_node(node, "the node was killed before it answered");
         }
     }
 
     fn pause_node(&mut self, node: usize) {
         if self.nodes[node].pause() {
-            self.record_node(node, NodeEventKind::Paused);
-            self.out.push(Output::Pause(node));
+            self.record_node_event(node, NodeEventKind::Paused);
+            self.outputs.push(Output::Pause(node));
         }
     }
 
     fn resume_node(&mut self, node: usize) {
         if self.nodes[node].resume() {
-            self.record_node(node, NodeEventKind::Resumed);
-            self.out.push(Output::Resume(node));
-            self.release_held(node);
+            self.record_node_event(node, NodeEventKind::Resumed);
+            self.outputs.push(Output::Resume(node));
+            self.release_held_messages(node);
         }
     }
 }

@@ -1,18 +1,19 @@
-//! Numbers for messages and history events, and the events themselves.
+//! Assigns IDs to messages and operations, and emits the events of a run.
 
 use std::sync::Arc;
 
 use protocol::RawValue;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent, WRITTEN_BY,
+    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemEvent,
+    WRITTEN_BY_PREFIX,
 };
 use workloads::problem::Problem;
 use workloads::{Event, OpRecorder};
 
-use super::Core;
+use super::Engine;
 use crate::plan::PlannedFault;
 
-/// A message on its way.
+/// A message in transit.
 #[derive(Debug, Clone)]
 pub(super) struct Message {
     pub(super) id: u64,
@@ -23,47 +24,47 @@ pub(super) struct Message {
 }
 
 impl Message {
-    /// About how much memory it takes while it waits: small bodies are not all of it.
-    pub(super) fn bytes(&self) -> usize {
-        const BESIDE_THE_BODY: usize = 192;
-        self.body.get().len() + BESIDE_THE_BODY
+    /// Estimates the memory that the message uses while queued, including a fixed overhead.
+    pub(super) fn size_bytes(&self) -> usize {
+        const OVERHEAD_BYTES: usize = 192;
+        self.body.get().len() + OVERHEAD_BYTES
     }
 }
 
-/// Counts what needs a number.
+/// Allocates message IDs and history indices, and counts operations and peer messages.
 pub(super) struct Recorder {
-    next_message: u64,
-    /// The operations of clients.
+    next_message_id: u64,
+    /// Builds the history of client operations.
     pub(super) history: OpRecorder,
-    /// Operations begun.
-    pub(super) ops: u64,
-    /// Messages that nodes sent to nodes.
-    pub(super) between_nodes: u64,
+    /// Number of operations invoked.
+    pub(super) op_count: u64,
+    /// Number of messages between nodes, including those to and from services.
+    pub(super) peer_message_count: u64,
 }
 
 impl Recorder {
     pub(super) fn new(clients: usize) -> Self {
         Self {
-            next_message: 0,
+            next_message_id: 0,
             history: OpRecorder::new(clients),
-            ops: 0,
-            between_nodes: 0,
+            op_count: 0,
+            peer_message_count: 0,
         }
     }
 
-    /// A message with the next number.
-    pub(super) fn message(
+    /// Creates a message with the next ID.
+    pub(super) fn new_message(
         &mut self,
         src: &Arc<str>,
         dest: &Arc<str>,
         body: Arc<RawValue>,
         between_nodes: bool,
     ) -> Message {
-        self.next_message += 1;
-        self.between_nodes += u64::from(between_nodes);
+        self.next_message_id += 1;
+        self.peer_message_count += u64::from(between_nodes);
         let (src, dest) = (Arc::clone(src), Arc::clone(dest));
         Message {
-            id: self.next_message - 1,
+            id: self.next_message_id - 1,
             src,
             dest,
             body,
@@ -71,46 +72,46 @@ impl Recorder {
         }
     }
 
-    /// The number of the next message.
-    pub(super) fn coming_message(&self) -> u64 {
-        self.next_message
+    /// Returns the ID that the next message will get.
+    pub(super) fn next_message_id(&self) -> u64 {
+        self.next_message_id
     }
 }
 
-impl Core<'_> {
-    /// Records one step of a message.
+impl Engine<'_> {
+    /// Emits an event for one step of a message, such as its sending or delivery.
     pub(super) fn record_message(
         &mut self,
-        step: MessageStep,
+        step: MessageEventKind,
         message: &Message,
-        why: Option<Arc<str>>,
+        note: Option<Arc<str>>,
     ) {
         self.emit(Event::Message(MessageEvent {
             time_ns: self.now_ns,
             id: message.id,
-            step,
+            kind: step,
             src: Arc::clone(&message.src),
             dest: Arc::clone(&message.dest),
-            between_nodes: message.between_nodes,
+            is_internal: message.between_nodes,
             body: Arc::clone(&message.body),
-            why,
+            note,
         }));
     }
 
-    /// Records that a node sent a message, and which one if the message names another sender.
+    /// Records that a node sent a message. Names the actual sender if it differs from `src`.
     pub(super) fn record_send(&mut self, from: usize, message: &Message) {
         let writer = &self.nodes[from].id;
-        let why = (*writer != message.src).then(|| format!("{WRITTEN_BY}{writer}").into());
-        self.record_message(MessageStep::Send, message, why);
+        let note = (*writer != message.src).then(|| format!("{WRITTEN_BY_PREFIX}{writer}").into());
+        self.record_message(MessageEventKind::Send, message, note);
     }
 
-    /// Records that a message was lost, and why.
-    pub(super) fn record_drop(&mut self, message: &Message, why: impl Into<Arc<str>>) {
-        self.record_message(MessageStep::Drop, message, Some(why.into()));
+    /// Records that a message was dropped, with the reason.
+    pub(super) fn record_drop(&mut self, message: &Message, reason: impl Into<Arc<str>>) {
+        self.record_message(MessageEventKind::Drop, message, Some(reason.into()));
     }
 
     /// Records a change of a node's state.
-    pub(super) fn record_node(&mut self, node: usize, kind: NodeEventKind) {
+    pub(super) fn record_node_event(&mut self, node: usize, kind: NodeEventKind) {
         let id = Arc::clone(&self.nodes[node].id);
         self.emit(Event::Node(NodeEvent {
             time_ns: self.now_ns,
@@ -119,13 +120,13 @@ impl Core<'_> {
         }));
     }
 
-    /// Records that a node did something wrong.
-    pub(super) fn problem(
+    /// Reports a problem with a node, such as a protocol violation or a crash.
+    pub(super) fn report_problem(
         &mut self,
         node: usize,
         problem: Problem,
-        what: String,
-        details: Details,
+        description: String,
+        details: ProblemDetails,
     ) {
         let hint = details
             .hint
@@ -133,16 +134,16 @@ impl Core<'_> {
         let (message, op) = (details.message, details.op);
         let event = ProblemEvent {
             problem,
-            what,
+            description,
             hint,
             message,
             op,
         };
-        self.record_node(node, NodeEventKind::Problem(event));
+        self.record_node_event(node, NodeEventKind::Problem(event));
     }
 
-    /// Records that a fault begins or ends.
-    pub(super) fn record_fault(&mut self, fault: &PlannedFault, begins: bool) {
+    /// Records the start or end of a fault.
+    pub(super) fn record_fault(&mut self, fault: &PlannedFault, is_start: bool) {
         let ids = &self.plan.node_ids;
         let nodes = fault
             .action
@@ -150,24 +151,24 @@ impl Core<'_> {
             .into_iter()
             .map(|i| ids[i].clone())
             .collect();
-        let what = format!("{}: {}", fault.fault, fault.what);
+        let description = format!("{}: {}", fault.fault, fault.what);
         self.emit(Event::Fault(FaultEvent {
             time_ns: self.now_ns,
             fault: fault.fault,
-            begins,
-            what,
+            is_start,
+            description,
             nodes,
         }));
     }
 }
 
-/// What belongs to a problem beside its sentence.
+/// Optional context for a reported problem.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Details {
-    /// Instead of the problem's own hint.
+pub(super) struct ProblemDetails {
+    /// Overrides the default hint for this kind of problem.
     pub(super) hint: Option<String>,
-    /// The message concerned.
+    /// The ID of the related message.
     pub(super) message: Option<u64>,
-    /// The operation concerned.
+    /// The history index of the related operation.
     pub(super) op: Option<u64>,
 }

@@ -18,7 +18,7 @@ const VALUE_BYTES: usize = 80;
 const OBJECT_BYTES: usize = 640;
 
 #[derive(Deserialize)]
-struct Keyed<'a> {
+struct KeyedRequest<'a> {
     #[serde(borrow)]
     key: &'a RawValue,
 }
@@ -26,8 +26,8 @@ struct Keyed<'a> {
 /// An estimate of the memory that requests to services have allocated.
 pub(super) struct ServiceMemory {
     nodes: usize,
-    /// The size of the largest request so far, by key.
-    largest: BTreeMap<(&'static str, String), usize>,
+    /// The estimated size of the largest request for each service and key.
+    max_bytes_by_key: BTreeMap<(&'static str, String), usize>,
     /// The senders of requests. `seq-kv` keeps a session for each.
     sessions: BTreeSet<String>,
     bytes: usize,
@@ -37,7 +37,7 @@ impl ServiceMemory {
     pub(super) fn new(nodes: usize) -> Self {
         Self {
             nodes,
-            largest: BTreeMap::new(),
+            max_bytes_by_key: BTreeMap::new(),
             sessions: BTreeSet::new(),
             bytes: 0,
         }
@@ -50,19 +50,20 @@ impl ServiceMemory {
             self.bytes += 2 * (VALUE_BYTES + src.len());
         }
         let text = body.get();
-        let key = serde_json::from_str::<Keyed<'_>>(text).map_or("", |keyed| keyed.key.get());
+        let key =
+            serde_json::from_str::<KeyedRequest<'_>>(text).map_or("", |keyed| keyed.key.get());
         // Weak services have two replicas, and the checks keep a stale response for each node.
-        let (replicas, stale) = if service.is_weak() {
+        let (replicas, stale) = if service.allows_stale_reads() {
             (2, self.nodes)
         } else {
             (1, 0)
         };
-        let bytes = replicas * parsed_bytes(text)
+        let bytes = replicas * estimate_parsed_bytes(text)
             + stale * text.len()
             + 3 * key.len()
             + self.nodes * CLOCK_ENTRY_BYTES;
         let largest = self
-            .largest
+            .max_bytes_by_key
             .entry((service.name(), key.to_owned()))
             .or_default();
         self.bytes += bytes.saturating_sub(*largest);
@@ -70,21 +71,21 @@ impl ServiceMemory {
         self.bytes <= MAX_BYTES
     }
 
-    /// Describes the limit, if it was exceeded.
-    pub(super) fn exceeded(&self) -> Option<String> {
+    /// Returns an error message if the memory limit was exceeded.
+    pub(super) fn limit_error(&self) -> Option<String> {
         (self.bytes > MAX_BYTES).then(|| {
             format!(
                 "the services reached their memory limit of {} MiB, with {} keys. Use fewer keys \
                  or smaller values",
                 MAX_BYTES >> 20,
-                self.largest.len()
+                self.max_bytes_by_key.len()
             )
         })
     }
 }
 
-/// Estimates the size of a JSON text after parsing, in one pass.
-fn parsed_bytes(json: &str) -> usize {
+/// Estimates the memory that `json` uses after parsing, in one pass.
+fn estimate_parsed_bytes(json: &str) -> usize {
     let (mut in_string, mut is_escaped, mut bytes) = (false, false, json.len());
     for byte in json.bytes() {
         match byte {
@@ -105,7 +106,7 @@ mod tests {
     use super::*;
 
     /// Returns how many of 1,000 requests fit into the budget.
-    fn accepted(request: impl Fn(usize) -> String) -> usize {
+    fn count_accepted(request: impl Fn(usize) -> String) -> usize {
         let mut memory = ServiceMemory::new(25);
         let fits = |n: &usize| {
             let body = RawValue::from_string(request(*n)).expect("JSON");
@@ -115,21 +116,21 @@ mod tests {
     }
 
     #[test]
-    fn new_keys_use_the_budget_and_overwrites_do_not() {
+    fn only_new_keys_use_budget() {
         let value = "{},".repeat(500);
         let write = |key| format!(r#"{{"type":"write","key":{key},"value":[{value}0]}}"#);
-        assert!(accepted(write) < 1000);
-        assert_eq!(accepted(|n| write(n % 10)), 1000);
+        assert!(count_accepted(write) < 1000);
+        assert_eq!(count_accepted(|n| write(n % 10)), 1000);
     }
 
     #[test]
-    fn keys_that_are_only_read_use_the_budget() {
+    fn read_only_keys_use_budget() {
         let long = "x".repeat(20_000);
-        assert!(accepted(|n| format!(r#"{{"type":"read","key":"{long}{n}"}}"#)) < 1000);
+        assert!(count_accepted(|n| format!(r#"{{"type":"read","key":"{long}{n}"}}"#)) < 1000);
     }
 
     #[test]
-    fn punctuation_in_strings_is_not_structure() {
-        assert_eq!(parsed_bytes(r#"["\",{"]"#), 8 + VALUE_BYTES);
+    fn estimate_ignores_punctuation_in_strings() {
+        assert_eq!(estimate_parsed_bytes(r#"["\",{"]"#), 8 + VALUE_BYTES);
     }
 }

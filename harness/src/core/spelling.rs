@@ -1,80 +1,84 @@
-//! How nodes spell the fields of their answers.
+//! Checks how nodes encode the fields of their responses.
 //!
-//! What stricter clients would refuse is taken, and noted. A field that is left out is empty,
-//! unless no answer ever has it: then it is missing, which only the end of the run shows.
+//! Encodings that a stricter client would reject are accepted with a warning. An omitted field is
+//! treated as empty. If no response ever contains the field, it is reported as missing at the end
+//! of the run.
 
 use std::collections::BTreeMap;
 
-use protocol::Spelling;
-use workloads::Op;
+use protocol::FieldEncoding;
+use workloads::GeneratedOp;
 use workloads::problem::Problem;
 
-use super::Core;
-use super::recorder::{Details, Message};
+use super::Engine;
+use super::recorder::{Message, ProblemDetails};
 
-/// By operation and field of its answers: the first answer without the field, as long as none has
-/// had it.
-pub(super) type LeftOut = BTreeMap<(&'static str, &'static str), Option<Missing>>;
+/// Maps an operation name and a response field to the first response that omitted the field. The
+/// value becomes `None` once any response contains the field.
+pub(super) type OmittedFields = BTreeMap<(&'static str, &'static str), Option<MissingField>>;
 
-/// An answer without a field.
-pub(super) struct Missing {
+/// A deferred problem report about a response that omitted a field.
+pub(super) struct MissingField {
     node: usize,
-    what: String,
-    details: Details,
+    description: String,
+    details: ProblemDetails,
 }
 
-impl Core<'_> {
-    /// A client has read these fields of an answer.
-    pub(super) fn note_spellings(
+impl Engine<'_> {
+    /// Records how the fields of a response were encoded, and warns about nonstandard encodings.
+    pub(super) fn check_field_encodings(
         &mut self,
         node: usize,
-        (message, op, index): (&Message, &Op, u64),
-        spellings: Vec<(&'static str, Spelling)>,
+        (message, op, index): (&Message, &GeneratedOp, u64),
+        encodings: Vec<(&'static str, FieldEncoding)>,
     ) {
-        for (field, spelling) in spellings {
-            let place = (op.f, field);
-            let (problem, trouble) = match spelling {
-                Spelling::Plain => {
-                    self.left_out.insert(place, None);
+        for (field, encoding) in encodings {
+            let key = (op.f, field);
+            let (problem, detail) = match encoding {
+                FieldEncoding::Canonical => {
+                    self.omitted_fields.insert(key, None);
                     continue;
                 }
-                Spelling::Null => (Problem::NullForList, "is null"),
-                Spelling::Decimal => (Problem::DecimalNumber, "has a decimal point"),
-                Spelling::LeftOut => (Problem::LeftOutField, "is left out"),
+                FieldEncoding::Null => (Problem::NullForList, "is null"),
+                FieldEncoding::Float => (Problem::DecimalNumber, "has a decimal point"),
+                FieldEncoding::Omitted => (Problem::OmittedField, "is left out"),
             };
-            let exchange = self.exchange(node, message, op);
-            let details = Details {
+            let exchange = self.describe_exchange(node, message, op);
+            let details = ProblemDetails {
                 hint: None,
                 message: Some(message.id),
                 op: Some(index),
             };
-            if spelling == Spelling::LeftOut {
-                self.left_out.entry(place).or_insert_with(|| {
-                    Some(Missing {
+            if encoding == FieldEncoding::Omitted {
+                self.omitted_fields.entry(key).or_insert_with(|| {
+                    Some(MissingField {
                         node,
-                        what: format!(
+                        description: format!(
                             "{exchange}; expected a field `{field}`, which no answer has."
                         ),
                         details: details.clone(),
                     })
                 });
             } else {
-                self.left_out.insert(place, None);
+                self.omitted_fields.insert(key, None);
             }
-            let what = format!("{exchange}, where `{field}` {trouble}.");
-            self.problem(node, problem, what, details);
+            let description = format!("{exchange}, where `{field}` {detail}.");
+            self.report_problem(node, problem, description, details);
         }
     }
 
-    /// The run is over: what was left out every time is missing.
-    pub(super) fn tell_missing_fields(&mut self) {
-        for missing in std::mem::take(&mut self.left_out).into_values().flatten() {
-            let Missing {
+    /// Reports the fields that every response omitted. Called at the end of the run.
+    pub(super) fn report_missing_fields(&mut self) {
+        for missing in std::mem::take(&mut self.omitted_fields)
+            .into_values()
+            .flatten()
+        {
+            let MissingField {
                 node,
-                what,
+                description: what,
                 details,
             } = missing;
-            self.problem(node, Problem::MalformedReply, what, details);
+            self.report_problem(node, Problem::MalformedReply, what, details);
         }
     }
 }

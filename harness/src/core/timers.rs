@@ -1,56 +1,56 @@
-//! Timers, in order of their times and then of their creation.
+//! The engine's timer queue, ordered by deadline and then by insertion order.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::TimeNs;
 
-/// Something to be looked at when its time has come. All timers are hints: the handler
-/// checks whether it still means anything.
+/// A scheduled event. Timers are never cancelled, so each handler checks whether its timer is still
+/// relevant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
-    /// A client may begin its next operation.
+    /// A client may invoke its next operation.
     Client(usize),
     /// A client's request may have timed out.
     Timeout(usize),
-    /// A client asks again for an operation that was not done yet.
-    Again(usize),
-    /// The lease of a client ends.
-    Expiry(usize),
+    /// A client retries an operation that the node has not finished yet.
+    Retry(usize),
+    /// A client's lease expires.
+    LeaseExpiry(usize),
     /// A link has a message to deliver.
     Link(usize),
-    /// A node of this incarnation should be ready by now.
-    Ready(usize, u32),
-    /// The planned fault of this index begins.
-    FaultBegins(usize),
-    /// The planned fault of this index ends.
-    FaultEnds(usize),
-    /// The phase may be over.
+    /// The `init` or setup timeout expires for this node and incarnation.
+    ReadyTimeout(usize, u32),
+    /// The planned fault with this index starts.
+    FaultStart(usize),
+    /// The planned fault with this index ends.
+    FaultEnd(usize),
+    /// The current phase may have reached its deadline.
     Phase,
 }
 
-/// A queue of timers.
+/// A priority queue of timers. Timers with equal deadlines fire in insertion order.
 #[derive(Debug, Default)]
-pub(super) struct Timers {
+pub(super) struct TimerQueue {
     heap: BinaryHeap<Reverse<(TimeNs, u64, Timer)>>,
-    asked: u64,
+    sequence: u64,
 }
 
-impl Timers {
-    /// Asks for a timer.
-    pub(super) fn at(&mut self, time_ns: TimeNs, timer: Timer) {
-        self.asked += 1;
-        self.heap.push(Reverse((time_ns, self.asked, timer)));
+impl TimerQueue {
+    /// Schedules `timer` to fire at `time_ns`.
+    pub(super) fn schedule(&mut self, time_ns: TimeNs, timer: Timer) {
+        self.sequence += 1;
+        self.heap.push(Reverse((time_ns, self.sequence, timer)));
     }
 
-    /// The time of the next timer.
-    pub(super) fn next_ns(&self) -> Option<TimeNs> {
+    /// Returns the earliest deadline.
+    pub(super) fn next_deadline_ns(&self) -> Option<TimeNs> {
         self.heap.peek().map(|Reverse((time_ns, ..))| *time_ns)
     }
 
-    /// The next timer that is due.
+    /// Removes and returns the earliest timer, if it is due at `now_ns`.
     pub(super) fn pop_due(&mut self, now_ns: TimeNs) -> Option<Timer> {
-        if self.next_ns()? > now_ns {
+        if self.next_deadline_ns()? > now_ns {
             return None;
         }
         self.heap.pop().map(|Reverse((_, _, timer))| timer)
@@ -62,12 +62,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn timers_fire_in_order_of_time_then_of_asking() {
-        let mut timers = Timers::default();
-        timers.at(20, Timer::Client(2));
-        timers.at(10, Timer::Client(1));
-        timers.at(10, Timer::Client(0));
-        assert_eq!(timers.next_ns(), Some(10));
+    fn timers_fire_by_deadline_then_insertion_order() {
+        let mut timers = TimerQueue::default();
+        timers.schedule(20, Timer::Client(2));
+        timers.schedule(10, Timer::Client(1));
+        timers.schedule(10, Timer::Client(0));
+        assert_eq!(timers.next_deadline_ns(), Some(10));
         assert_eq!(timers.pop_due(15), Some(Timer::Client(1)));
         assert_eq!(timers.pop_due(15), Some(Timer::Client(0)));
         assert_eq!(timers.pop_due(15), None);

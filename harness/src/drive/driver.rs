@@ -1,70 +1,70 @@
-//! What all drivers share: they step the core and carry out what it decides.
+//! The logic that all drivers share: stepping the engine and executing its outputs.
 
 use workloads::Event;
 
-use crate::core::{Core, Input, Judged, Output, TimeNs};
-use crate::plan::ClockChange;
+use crate::core::{Engine, EngineOutcome, Input, Output, TimeNs};
+use crate::plan::ClockSkew;
 
-/// The nodes of a run: processes, or state machines in this process.
-pub(super) trait Hosts {
-    /// Time that it takes to write a line to a node.
-    const LINE_NS: TimeNs;
+/// A backend that runs the nodes, either as processes or as in-process state machines.
+pub(super) trait NodeBackend {
+    /// The time by which the run's clock advances for each line written to a node.
+    const LINE_COST_NS: TimeNs;
 
     /// Starts a node's process.
     fn start(&mut self, node: usize);
 
-    /// Writes a line, with its newline, to a node. Returns false if the node does not read, the
-    /// first time that this is noticed.
+    /// Writes a line, including its newline, to a node. Returns false the first time that the
+    /// node's stdin backlog is found to be full.
     fn send(&mut self, node: usize, line: &[u8], now_ns: TimeNs) -> bool;
 
     /// Kills a node's process.
     fn kill(&mut self, node: usize);
 
-    /// Stops a node's process.
+    /// Pauses a node's process.
     fn pause(&mut self, node: usize);
 
-    /// Continues a node's process.
+    /// Resumes a paused node's process.
     fn resume(&mut self, node: usize);
 
-    /// Changes the clocks of a node.
-    fn skew(&mut self, node: usize, change: ClockChange, now_ns: TimeNs);
+    /// Applies a clock offset and drift to a node, starting at `now_ns`.
+    fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs);
 }
 
-/// A run in progress.
+/// A run in progress, which connects the engine to a node backend and an event sink.
 pub(super) struct Driver<'a, H> {
-    pub(super) hosts: H,
-    /// Time of the run.
+    pub(super) backend: H,
+    /// The current time, measured from the start of the run.
     pub(super) now_ns: TimeNs,
     pub(super) is_done: bool,
-    core: Core<'a>,
+    core: Engine<'a>,
     sink: &'a mut dyn FnMut(&Event),
     out: Vec<Output>,
 }
 
-impl<'a, H: Hosts> Driver<'a, H> {
-    /// Begins a run. Every event goes to the sink.
-    pub(super) fn begin(core: Core<'a>, hosts: H, sink: &'a mut dyn FnMut(&Event)) -> Self {
+impl<'a, H: NodeBackend> Driver<'a, H> {
+    /// Starts a run. Every event is passed to `sink`.
+    pub(super) fn start(core: Engine<'a>, backend: H, sink: &'a mut dyn FnMut(&Event)) -> Self {
         let mut driver = Self {
-            hosts,
+            backend,
             now_ns: 0,
             is_done: false,
             core,
             sink,
             out: Vec::new(),
         };
-        driver.core.begin(&mut driver.out);
-        driver.carry_out();
+        driver.core.start(&mut driver.out);
+        driver.execute_outputs();
         driver
     }
 
-    /// When the next [`Input::Tick`] is needed at the latest.
+    /// Returns the time by which the engine needs the next [`Input::Tick`].
     pub(super) fn next_deadline_ns(&self) -> Option<TimeNs> {
         self.core.next_deadline_ns()
     }
 
     /// Returns whether a request is waiting for this node.
-    pub(super) fn is_asked(&self, node: usize) -> bool {
-        self.core.is_asked(node)
+    pub(super) fn has_pending_request(&self, node: usize) -> bool {
+        self.core.has_pending_request(node)
     }
 
     /// Returns whether a node's behaviour ended the run early, such as an endless loop or a storm.
@@ -72,33 +72,33 @@ impl<'a, H: Hosts> Driver<'a, H> {
         self.core.was_aborted()
     }
 
-    /// Hands an input to the core.
+    /// Passes an input to the engine and executes the resulting outputs.
     pub(super) fn step(&mut self, input: Input<'_>) {
         self.core.step(self.now_ns, input, &mut self.out);
-        self.carry_out();
+        self.execute_outputs();
     }
 
-    /// See [`Core::note_unterminated`].
-    pub(super) fn note_unterminated(&mut self, node: usize, text: &[u8]) {
-        self.core.note_unterminated(node, text);
+    /// Records a node's output after its last newline, to diagnose a missing newline on a timeout.
+    pub(super) fn record_unterminated(&mut self, node: usize, text: &[u8]) {
+        self.core.record_unterminated(node, text);
     }
 
-    fn carry_out(&mut self) {
+    fn execute_outputs(&mut self) {
         let mut not_reading = None;
         for output in self.out.drain(..) {
             match output {
                 Output::Event(event) => (self.sink)(&event),
-                Output::Start(node) => self.hosts.start(node),
+                Output::Start(node) => self.backend.start(node),
                 Output::Send(node, line) => {
-                    self.now_ns += H::LINE_NS;
-                    if !self.hosts.send(node, &line, self.now_ns) {
+                    self.now_ns += H::LINE_COST_NS;
+                    if !self.backend.send(node, &line, self.now_ns) {
                         not_reading = Some(node);
                     }
                 }
-                Output::Kill(node) => self.hosts.kill(node),
-                Output::Pause(node) => self.hosts.pause(node),
-                Output::Resume(node) => self.hosts.resume(node),
-                Output::Skew(node, change) => self.hosts.skew(node, change, self.now_ns),
+                Output::Kill(node) => self.backend.kill(node),
+                Output::Pause(node) => self.backend.pause(node),
+                Output::Resume(node) => self.backend.resume(node),
+                Output::Skew(node, change) => self.backend.skew(node, change, self.now_ns),
                 Output::Done => self.is_done = true,
             }
         }
@@ -107,8 +107,8 @@ impl<'a, H: Hosts> Driver<'a, H> {
         }
     }
 
-    /// The nodes as they are in the end, and the judgement.
-    pub(super) fn finish(self) -> (H, Judged) {
-        (self.hosts, self.core.finish())
+    /// Checks the finished run, and returns the backend with the result.
+    pub(super) fn finish(self) -> (H, EngineOutcome) {
+        (self.backend, self.core.finish())
     }
 }

@@ -1,11 +1,11 @@
-//! Drivers: they carry out what the core decides.
+//! Drivers, which feed inputs to the engine and execute its outputs.
 //!
-//! - `driver`: the part that is the same for all of them.
-//! - [`simulated`]: nodes of this project in the same process, under a simulated clock. A minute
-//!   takes milliseconds and a seed repeats exactly.
-//! - [`real`]: real processes in real time.
-//! - `virtual_time`: real processes under a virtual clock; `virtual_nodes` are its nodes,
-//!   `work_place` is where they run.
+//! - `driver`: the logic that all drivers share.
+//! - [`simulated`]: runs reference nodes in this process under a simulated clock. A one-minute run
+//!   takes milliseconds and is deterministic.
+//! - [`real`]: runs real processes in real time.
+//! - `virtual_time`: runs real processes under a virtual clock. `virtual_nodes` manages the
+//!   processes, and `work_dirs` their working directories.
 
 mod driver;
 mod node_clock;
@@ -16,5 +16,5 @@ mod virtual_nodes;
 pub(crate) mod virtual_time;
 mod work_place;
 
-pub(crate) use stop::Stop;
-pub(crate) use work_place::{WorkPlace, mount_point, work_root};
+pub(crate) use stop::StopHandle;
+pub(crate) use work_place::{WorkDirs, mount_point, work_root};

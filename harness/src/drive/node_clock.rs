@@ -1,58 +1,58 @@
-//! The clock of a node under the simulated clock: right, ahead, behind, too fast or too slow.
+//! A simulated node clock, with an offset and a drift.
 
 use crate::core::TimeNs;
-use crate::plan::ClockChange;
+use crate::plan::ClockSkew;
 
-/// The wall clock of all nodes when the run begins: 2024-01-01, in nanoseconds since 1970.
-const WALL_NS: i64 = 1_704_067_200_000_000_000;
+/// The wall-clock time at the start of a run: 2024-01-01, in nanoseconds since the Unix epoch.
+const START_WALL_TIME_NS: i64 = 1_704_067_200_000_000_000;
 
 const MILLION: i128 = 1_000_000;
 
-/// What a node's clock shows, as a function of the run's time.
+/// Maps the time of the run to a node's monotonic clock.
 #[derive(Debug, Default)]
 pub(super) struct NodeClock {
-    change: ClockChange,
-    /// Since when it goes like this.
+    change: ClockSkew,
+    /// The time of the run at which `change` took effect.
     since_ns: TimeNs,
-    /// What it showed then.
+    /// The clock's reading at `since_ns`.
     base_ns: u64,
 }
 
 impl NodeClock {
-    /// From now on it goes like this. What it gained or lost by drift it keeps, but the wall clock
-    /// is set right.
-    pub(super) fn set(&mut self, change: ClockChange, now_ns: TimeNs) {
+    /// Replaces the offset and drift, starting at `now_ns`. The monotonic clock keeps its
+    /// accumulated drift, but the wall clock is reset to the true time plus the new offset.
+    pub(super) fn set(&mut self, change: ClockSkew, now_ns: TimeNs) {
         *self = Self {
             change,
             since_ns: now_ns,
-            base_ns: self.shown_ns(now_ns),
+            base_ns: self.local_time_ns(now_ns),
         };
     }
 
-    /// What it shows at this time.
-    pub(super) fn shown_ns(&self, now_ns: TimeNs) -> u64 {
-        let passed = i128::from(now_ns - self.since_ns) * self.rate() / MILLION;
-        self.base_ns + clamp(passed)
+    /// Returns the monotonic clock's reading when the time of the run is `now_ns`.
+    pub(super) fn local_time_ns(&self, now_ns: TimeNs) -> u64 {
+        let elapsed = i128::from(now_ns - self.since_ns) * self.rate_ppm() / MILLION;
+        self.base_ns + saturate_to_u64(elapsed)
     }
 
-    /// The earliest time at which it shows this.
-    pub(super) fn when_shown_ns(&self, shown_ns: u64) -> TimeNs {
-        let to_go = i128::from(shown_ns.saturating_sub(self.base_ns)) * MILLION;
-        self.since_ns + clamp((to_go + self.rate() - 1) / self.rate())
+    /// Returns the earliest time of the run at which the clock reads at least `local_ns`.
+    pub(super) fn global_time_ns(&self, local_ns: u64) -> TimeNs {
+        let remaining = i128::from(local_ns.saturating_sub(self.base_ns)) * MILLION;
+        self.since_ns + saturate_to_u64((remaining + self.rate_ppm() - 1) / self.rate_ppm())
     }
 
-    /// The wall clock minus what this clock shows.
+    /// Returns the offset to add to the monotonic reading to get the node's wall-clock time.
     pub(super) fn wall_offset_ns(&self) -> i64 {
         let gained_ns = self.base_ns as i64 - self.since_ns as i64;
-        WALL_NS + self.change.offset_ns - gained_ns
+        START_WALL_TIME_NS + self.change.offset_ns - gained_ns
     }
 
-    fn rate(&self) -> i128 {
+    fn rate_ppm(&self) -> i128 {
         MILLION + i128::from(self.change.drift_ppm)
     }
 }
 
-fn clamp(ns: i128) -> u64 {
+fn saturate_to_u64(ns: i128) -> u64 {
     u64::try_from(ns.max(0)).unwrap_or(u64::MAX)
 }
 
@@ -61,9 +61,9 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn changed(offset_ns: i64, drift_ppm: i64, now_ns: TimeNs) -> NodeClock {
+    fn skewed_clock(offset_ns: i64, drift_ppm: i64, now_ns: TimeNs) -> NodeClock {
         let mut clock = NodeClock::default();
-        let change = ClockChange {
+        let change = ClockSkew {
             offset_ns,
             drift_ppm,
         };
@@ -72,35 +72,35 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_moves_the_wall_clock_only_and_ends_again() {
-        let mut clock = changed(-5, 0, 100);
-        assert_eq!(clock.shown_ns(150), 150);
-        assert_eq!(clock.wall_offset_ns(), WALL_NS - 5);
-        clock.set(ClockChange::default(), 200);
-        assert_eq!(clock.wall_offset_ns(), WALL_NS);
+    fn offset_affects_only_wall_clock_until_reset() {
+        let mut clock = skewed_clock(-5, 0, 100);
+        assert_eq!(clock.local_time_ns(150), 150);
+        assert_eq!(clock.wall_offset_ns(), START_WALL_TIME_NS - 5);
+        clock.set(ClockSkew::default(), 200);
+        assert_eq!(clock.wall_offset_ns(), START_WALL_TIME_NS);
     }
 
     #[test]
-    fn what_was_gained_by_drift_is_kept_but_on_the_wall() {
-        let mut clock = changed(0, 50_000, 1_000);
-        assert_eq!(clock.shown_ns(2_000), 2_050);
-        clock.set(ClockChange::default(), 2_000);
-        assert_eq!(clock.shown_ns(3_000), 3_050);
-        // Not by the wall clock, which shows the right time again.
-        assert_eq!(clock.wall_offset_ns() + 3_050, WALL_NS + 3_000);
+    fn reset_keeps_drift_only_in_monotonic_clock() {
+        let mut clock = skewed_clock(0, 50_000, 1_000);
+        assert_eq!(clock.local_time_ns(2_000), 2_050);
+        clock.set(ClockSkew::default(), 2_000);
+        assert_eq!(clock.local_time_ns(3_000), 3_050);
+        // The wall clock drops the accumulated drift and is correct again.
+        assert_eq!(clock.wall_offset_ns() + 3_050, START_WALL_TIME_NS + 3_000);
     }
 
     proptest! {
         #[test]
-        fn a_deadline_is_met_at_its_first_moment(
+        fn global_time_is_earliest_matching_instant(
             drift_ppm in -50_000i64..50_000,
             since in 0u64..1_000_000_000,
             later in 1u64..1_000_000_000,
         ) {
-            let clock = changed(0, drift_ppm, since);
-            let when = clock.when_shown_ns(since + later);
-            prop_assert!(clock.shown_ns(when) >= since + later);
-            prop_assert!(clock.shown_ns(when - 1) < since + later);
+            let clock = skewed_clock(0, drift_ppm, since);
+            let when = clock.global_time_ns(since + later);
+            prop_assert!(clock.local_time_ns(when) >= since + later);
+            prop_assert!(clock.local_time_ns(when - 1) < since + later);
         }
     }
 }

@@ -8,41 +8,42 @@ use results::document::NodeExit;
 use tokio::sync::mpsc;
 use workloads::{Event, Workload};
 
-use super::Stop;
-use super::driver::{Driver, Hosts};
-use crate::core::{Core, HostLimits, Input, Judged, TimeNs};
-use crate::plan::{ClockChange, Plan};
-use crate::stop::{Cause, EXIT_GRACE};
+use super::StopHandle;
+use super::driver::{Driver, NodeBackend};
+use crate::core::{Engine, EngineOutcome, HostLimits, Input, TimeNs};
+use crate::plan::{ClockSkew, Plan};
+use crate::stop::{EXIT_GRACE_PERIOD, StopReason};
 use crate::supervisor::{
-    End, Exit, ExitStatus, Lifecycle, Limits, NodeEvent, NodeEventKind, Program, Supervisor,
-    Undelivered,
+    ExitStatus, ExitSummary, NodeEvent, NodeEventKind, NodeLimits, ProcessExit, ProcessState,
+    Program, SendError, Supervisor,
 };
 
-/// Capacity of the channel from the supervisor to the core, in events.
-const EVENT_ROOM: usize = 1024;
+/// Capacity of the channel from the supervisor to the engine, in events.
+const EVENT_CHANNEL_CAPACITY: usize = 1024;
 
-/// Maximum number of events that are taken at once.
-const EVENTS_AT_ONCE: usize = 64;
+/// Maximum number of events to receive in one batch.
+const MAX_EVENT_BATCH: usize = 64;
 
-/// What remains of a node after a run.
+/// A node's exit status, start count and stderr at the end of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NodeReport {
-    /// How its last process ended, if it did so by itself.
+    /// The exit status of its last process, unless it was still running or the harness killed it.
     pub(crate) exit: Option<NodeExit>,
-    /// How often it was started.
+    /// Number of times the node was started.
     pub(crate) starts: u32,
     /// The last lines of its stderr.
     pub(crate) stderr_tail: Vec<String>,
-    /// Whether its stderr was longer than what was kept.
+    /// Whether its stderr exceeded the size limit.
     pub(crate) stderr_truncated: bool,
 }
 
-/// Runs a plan with this program. Every event goes to the sink as it happens; a request to
-/// stop ends the run early. Returns when no process is left.
+/// Runs a plan with `program` in real time, and passes each event to `sink` as it happens. A stop
+/// request ends the run early. Returns after all processes have exited.
 ///
 /// # Errors
-/// When the nodes' directories cannot be made.
-#[expect(clippy::disallowed_methods, reason = "here real time enters")]
+///
+/// Fails if the nodes' directories cannot be created.
+#[expect(clippy::disallowed_methods, reason = "this driver runs in real time")]
 pub(crate) async fn run(
     plan: &Plan,
     workload: &'static Workload,
@@ -50,86 +51,89 @@ pub(crate) async fn run(
     nodes_dir: &Path,
     limits: HostLimits,
     sink: &mut dyn FnMut(&Event),
-    stop: &mut Stop<'_>,
-) -> io::Result<(Vec<NodeReport>, Judged)> {
-    let (sender, mut events) = mpsc::channel(EVENT_ROOM);
+    stop: &mut StopHandle<'_>,
+) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
+    let (sender, mut events) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
     let ids = &plan.node_ids;
-    let of_nodes = Limits {
-        cpu: stop.stops.budget.cpu_limit(plan.options.time_limit),
-        ..Limits::default()
+    let node_limits = NodeLimits {
+        max_cpu_time: stop.cancellation.limits.cpu_limit(plan.options.time_limit),
+        ..NodeLimits::default()
     };
-    let processes = Processes {
-        supervisor: Supervisor::new(program, nodes_dir, ids, of_nodes, sender)?,
+    let processes = ProcessBackend {
+        supervisor: Supervisor::new(program, nodes_dir, ids, node_limits, sender)?,
         nodes: vec![NodeState::default(); ids.len()],
         ids,
     };
-    let begun = Instant::now();
-    processes.supervisor.time_stderr_from(begun.into());
-    let mut driver = Driver::begin(Core::new(plan, workload, limits), processes, sink);
+    let start_time = Instant::now();
+    processes
+        .supervisor
+        .enable_stderr_timestamps(start_time.into());
+    let mut driver = Driver::start(Engine::new(plan, workload, limits), processes, sink);
     let mut batch = Vec::new();
     while !driver.is_done {
         tokio::select! {
-            reason = stop.requested() => {
-                driver.now_ns = since(begun);
+            reason = stop.wait() => {
+                driver.now_ns = elapsed_ns(start_time);
                 driver.step(Input::Interrupt(reason));
             }
-            _ = events.recv_many(&mut batch, EVENTS_AT_ONCE) => {
+            _ = events.recv_many(&mut batch, MAX_EVENT_BATCH) => {
                 for event in batch.drain(..) {
-                    if let Some(cause) = driver.hosts.limit_met(&event) {
-                        let reason = stop.remember(cause);
+                    if let Some(cause) = driver.backend.stop_reason(&event) {
+                        let reason = stop.record(cause);
                         driver.step(Input::Interrupt(reason));
                     }
-                    driver.now_ns = since(begun);
-                    driver.node_event(event);
+                    driver.now_ns = elapsed_ns(start_time);
+                    driver.on_node_event(event);
                 }
             }
-            () = until(begun, driver.next_deadline_ns()) => {
-                driver.now_ns = since(begun);
+            () = sleep_until_deadline(start_time, driver.next_deadline_ns()) => {
+                driver.now_ns = elapsed_ns(start_time);
                 driver.step(Input::Tick);
             }
         }
     }
-    let is_graceful = stop.cause.is_none() && !driver.was_aborted();
-    let (mut processes, judged) = driver.finish();
+    let is_graceful = stop.reason.is_none() && !driver.was_aborted();
+    let (mut processes, checked_run) = driver.finish();
     let reports = processes.reports();
     if is_graceful {
-        let _expired = tokio::time::timeout(EXIT_GRACE, processes.close_stdin(&mut events)).await;
+        let _expired =
+            tokio::time::timeout(EXIT_GRACE_PERIOD, processes.close_stdin(&mut events)).await;
     }
     processes.supervisor.shutdown().await;
-    Ok((reports, judged))
+    Ok((reports, checked_run))
 }
 
-/// Time since the run began.
-fn since(begun: Instant) -> TimeNs {
-    u64::try_from(begun.elapsed().as_nanos()).unwrap_or(TimeNs::MAX)
+/// Returns the nanoseconds elapsed since `start_time`.
+fn elapsed_ns(start_time: Instant) -> TimeNs {
+    u64::try_from(start_time.elapsed().as_nanos()).unwrap_or(TimeNs::MAX)
 }
 
-/// What the driver remembers of a node.
+/// The driver's bookkeeping for one node.
 #[derive(Debug, Clone, Default)]
 struct NodeState {
     starts: u32,
-    exit: Option<Exit>,
-    said_not_reading: bool,
+    exit: Option<ProcessExit>,
+    reported_stdin_full: bool,
 }
 
-/// The processes of all nodes.
-struct Processes<'a> {
+/// The backend that runs nodes as supervised processes.
+struct ProcessBackend<'a> {
     supervisor: Supervisor,
     nodes: Vec<NodeState>,
     ids: &'a [String],
 }
 
-impl Driver<'_, Processes<'_>> {
-    fn node_event(&mut self, event: NodeEvent) {
+impl Driver<'_, ProcessBackend<'_>> {
+    fn on_node_event(&mut self, event: NodeEvent) {
         let NodeEvent {
             node,
             incarnation,
             kind,
         } = event;
-        // What is due by now comes first: it may be this process's end and a new one's beginning.
+        // Fire due timers first, because they may kill this process and start a new one.
         self.step(Input::Tick);
-        // What a killed process had still written or done is over once its successor is asked for.
-        if incarnation != self.hosts.nodes[node].starts {
+        // Ignore events from a killed process once its replacement has been started.
+        if incarnation != self.backend.nodes[node].starts {
             return;
         }
         match kind {
@@ -147,29 +151,34 @@ impl Driver<'_, Processes<'_>> {
                 prefix,
                 limit_bytes,
             } => self.step(Input::LineTooLong(node, &prefix, limit_bytes)),
-            NodeEventKind::Unterminated(text) => self.note_unterminated(node, &text),
-            NodeEventKind::PartialLine(half) => self.step(Input::HalfLine(node, &half)),
+            NodeEventKind::Unterminated(text) => self.record_unterminated(node, &text),
+            NodeEventKind::PartialLine(partial) => self.step(Input::PartialLine(node, &partial)),
             NodeEventKind::Exited(exit) => {
-                let End { how, error } = self.hosts.exited(node, exit);
+                let ExitSummary {
+                    description: how,
+                    error,
+                } = self.backend.record_exit(node, exit);
                 self.step(Input::Exited(node, how, error));
             }
         }
     }
 }
 
-impl Processes<'_> {
-    /// Returns why this event ends the run: a node's CPU limit, or a failure of the machine.
-    fn limit_met(&self, event: &NodeEvent) -> Option<Cause> {
+impl ProcessBackend<'_> {
+    /// Returns the stop reason if this event ends the run: a CPU limit or a host failure.
+    fn stop_reason(&self, event: &NodeEvent) -> Option<StopReason> {
         match &event.kind {
-            NodeEventKind::Exited(exit) => Cause::of_exit(&self.ids[event.node], exit.status),
-            NodeEventKind::StartFailed(error) => Cause::of_start(error),
+            NodeEventKind::Exited(exit) => {
+                StopReason::from_exit_status(&self.ids[event.node], exit.status)
+            }
+            NodeEventKind::StartFailed(error) => StopReason::from_start_error(error),
             _ => None,
         }
     }
 
-    fn exited(&mut self, node: usize, exit: Exit) -> End {
+    fn record_exit(&mut self, node: usize, exit: ProcessExit) -> ExitSummary {
         self.nodes[node].exit = Some(exit);
-        End::of(exit.status, &self.supervisor.stderr_tail(node))
+        ExitSummary::new(exit.status, &self.supervisor.stderr_tail(node))
     }
 
     /// Closes every node's stdin, and discards events until all nodes have exited.
@@ -182,7 +191,7 @@ impl Processes<'_> {
         let is_running = |node| {
             self.supervisor
                 .lifecycle(node)
-                .is_some_and(Lifecycle::takes_input)
+                .is_some_and(ProcessState::accepts_input)
         };
         while nodes.clone().any(is_running) && events.recv().await.is_some() {}
     }
@@ -191,18 +200,18 @@ impl Processes<'_> {
         let report = |(node, state): (usize, &NodeState)| NodeReport {
             exit: state
                 .exit
-                .filter(|e| !e.by_harness)
-                .map(|e| exit_of(e.status)),
+                .filter(|e| !e.killed_by_harness)
+                .map(|e| to_node_exit(e.status)),
             starts: state.starts,
             stderr_tail: self.supervisor.stderr_tail(node),
-            stderr_truncated: self.supervisor.stderr_truncated(node),
+            stderr_truncated: self.supervisor.is_stderr_truncated(node),
         };
         self.nodes.iter().enumerate().map(report).collect()
     }
 }
 
-impl Hosts for Processes<'_> {
-    const LINE_NS: TimeNs = 0;
+impl NodeBackend for ProcessBackend<'_> {
+    const LINE_COST_NS: TimeNs = 0;
 
     fn start(&mut self, node: usize) {
         if self.supervisor.start(node) {
@@ -215,9 +224,9 @@ impl Hosts for Processes<'_> {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let is_full = matches!(
             self.supervisor.send(node, line),
-            Err(Undelivered::Full { .. })
+            Err(SendError::Full { .. })
         );
-        !is_full || std::mem::replace(&mut self.nodes[node].said_not_reading, true)
+        !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
     }
 
     fn kill(&mut self, node: usize) {
@@ -232,11 +241,12 @@ impl Hosts for Processes<'_> {
         self.supervisor.resume(node);
     }
 
-    /// No plan for real time skews clocks: `run::clock` refuses it there.
-    fn skew(&mut self, _node: usize, _change: ClockChange, _now_ns: TimeNs) {}
+    /// Does nothing, because `run::clock` rejects plans with clock skew in real time.
+    fn skew(&mut self, _node: usize, _change: ClockSkew, _now_ns: TimeNs) {}
 }
 
-pub(crate) fn exit_of(status: ExitStatus) -> NodeExit {
+/// Converts an exit status to its form in the result document.
+pub(crate) fn to_node_exit(status: ExitStatus) -> NodeExit {
     match status {
         ExitStatus::Code(code) => NodeExit {
             code: Some(code),
@@ -246,17 +256,17 @@ pub(crate) fn exit_of(status: ExitStatus) -> NodeExit {
             code: None,
             signal: Some(signal),
         },
-        ExitStatus::Unknown | ExitStatus::Spent(_) => NodeExit {
+        ExitStatus::Unknown | ExitStatus::CpuLimitExceeded(_) => NodeExit {
             code: None,
             signal: None,
         },
     }
 }
 
-/// Sleeps until a time of the run; for ever when there is none.
-async fn until(begun: Instant, deadline_ns: Option<TimeNs>) {
+/// Sleeps until `deadline_ns` after `start_time`, or forever if there is no deadline.
+async fn sleep_until_deadline(start_time: Instant, deadline_ns: Option<TimeNs>) {
     match deadline_ns {
-        Some(ns) => tokio::time::sleep_until((begun + Duration::from_nanos(ns)).into()).await,
+        Some(ns) => tokio::time::sleep_until((start_time + Duration::from_nanos(ns)).into()).await,
         None => std::future::pending().await,
     }
 }

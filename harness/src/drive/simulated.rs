@@ -1,37 +1,38 @@
 //! Runs reference nodes in this process under a simulated clock.
 //!
-//! Time jumps from event to event. Handling a line takes a node a microsecond, so that events have
-//! an order in time and an endless exchange of messages cannot stop the clock.
+//! Time jumps from event to event. Each line costs a node one microsecond, so that events are
+//! ordered in time and an endless exchange of messages cannot stall the clock.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
-use nodes::{Instance, Outputs, Setup};
+use nodes::{Instance, InstanceConfig, Outputs};
 use workloads::{Event, Workload};
 
-use super::driver::{Driver, Hosts};
+use super::driver::{Driver, NodeBackend};
 use super::node_clock::NodeClock;
-use crate::core::{Core, HostLimits, Input, Judged, LINES_PER_VIRTUAL_SECOND, TimeNs};
-use crate::plan::{ClockChange, Plan};
+use crate::core::{Engine, EngineOutcome, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs};
+use crate::plan::{ClockSkew, Plan};
 
-/// Runs a plan with a reference node, broken on purpose when a bug is named, and judges it. Hands
-/// every event to the sink.
+/// Runs a plan with the reference node `node` and checks the result. `bug` names a bug to inject
+/// into the node. Every event is passed to `sink`.
 ///
 /// # Errors
-/// When there is no such node or bug.
+///
+/// Fails if the node or the bug is unknown.
 pub fn run(
     plan: &Plan,
     workload: &'static Workload,
     node: &str,
     bug: Option<&str>,
     sink: &mut dyn FnMut(&Event),
-) -> Result<Judged, nodes::UnknownNode> {
-    // A name that does not exist must not wait for the first start.
-    nodes::build(node, bug, Setup::default())?;
+) -> Result<EngineOutcome, nodes::BuildNodeError> {
+    // Validate the node and bug names before the run starts.
+    nodes::build(node, bug, InstanceConfig::default())?;
     let limits = HostLimits {
-        starting_at_once: usize::MAX,
+        max_concurrent_starts: usize::MAX,
         language: None,
-        lines_per_second: Some(LINES_PER_VIRTUAL_SECOND),
+        max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
     };
     let hosts = (0..plan.node_ids.len()).map(|index| Host::new(plan, index));
     let simulation = Simulation {
@@ -41,14 +42,14 @@ pub fn run(
         inputs: VecDeque::new(),
         deadlines: BTreeSet::new(),
     };
-    let core = Core::new(plan, workload, limits);
-    let mut driver = Driver::begin(core, simulation, sink);
+    let core = Engine::new(plan, workload, limits);
+    let mut driver = Driver::start(core, simulation, sink);
     while !driver.is_done {
-        let waiting = driver.hosts.inputs.pop_front();
-        let input = match &waiting {
-            Some(Owned::Started(node)) => Input::Started(*node),
-            Some(Owned::Line(node, line)) => Input::Line(*node, line),
-            None if driver.jump() => Input::Tick,
+        let pending = driver.backend.inputs.pop_front();
+        let input = match &pending {
+            Some(QueuedInput::Started(node)) => Input::Started(*node),
+            Some(QueuedInput::Line(node, line)) => Input::Line(*node, line),
+            None if driver.advance_to_next_deadline() => Input::Tick,
             None => Input::Idle,
         };
         driver.step(input);
@@ -56,7 +57,7 @@ pub fn run(
     Ok(driver.finish().1)
 }
 
-/// The place where a node lives: its disk outlives it.
+/// A simulated machine. Its storage and clock survive restarts of its node.
 struct Host {
     instance: Option<Instance>,
     clock: NodeClock,
@@ -70,7 +71,7 @@ struct Host {
 
 impl Host {
     fn new(plan: &Plan, index: usize) -> Self {
-        let seed = plan.seed.stream(&format!("node/{index}")).bits();
+        let seed = plan.seed.stream(&format!("node/{index}")).next_u64();
         Self {
             instance: None,
             clock: NodeClock::default(),
@@ -86,24 +87,24 @@ impl Host {
         if self.paused {
             None
         } else {
-            let shown_ns = self.instance.as_ref()?.next_deadline_ns()?;
-            Some(self.clock.when_shown_ns(shown_ns))
+            let local_ns = self.instance.as_ref()?.next_deadline_ns()?;
+            Some(self.clock.global_time_ns(local_ns))
         }
     }
 }
 
-/// An input that waits for its turn.
-enum Owned {
+/// An owned input that is queued for the engine.
+enum QueuedInput {
     Started(usize),
     Line(usize, Bytes),
 }
 
-/// Reference nodes in this process.
+/// The backend that runs reference nodes in this process.
 struct Simulation<'a> {
     hosts: Vec<Host>,
     node: &'a str,
     bug: Option<&'a str>,
-    inputs: VecDeque<Owned>,
+    inputs: VecDeque<QueuedInput>,
     /// The next timer of each node that has one.
     deadlines: BTreeSet<(TimeNs, usize)>,
 }
@@ -111,13 +112,13 @@ struct Simulation<'a> {
 impl Driver<'_, Simulation<'_>> {
     /// Advances the clock to the next deadline, and runs the timers of nodes. Returns false if
     /// there is no deadline.
-    fn jump(&mut self) -> bool {
-        let nodes_ns = self.hosts.deadlines.first().map(|(at_ns, _)| *at_ns);
+    fn advance_to_next_deadline(&mut self) -> bool {
+        let nodes_ns = self.backend.deadlines.first().map(|(at_ns, _)| *at_ns);
         let Some(at_ns) = nodes_ns.into_iter().chain(self.next_deadline_ns()).min() else {
             return false;
         };
         self.now_ns = self.now_ns.max(at_ns);
-        self.hosts.run_timers(self.now_ns);
+        self.backend.run_timers(self.now_ns);
         true
     }
 }
@@ -128,13 +129,14 @@ impl Simulation<'_> {
         for node in due.map(|(_, node)| *node).collect::<BTreeSet<_>>() {
             let host = &mut self.hosts[node];
             if let Some(instance) = &mut host.instance {
-                let outputs = instance.on_timer(host.clock.shown_ns(now_ns));
-                self.take(node, &outputs);
+                let outputs = instance.on_timer(host.clock.local_time_ns(now_ns));
+                self.apply_outputs(node, &outputs);
             }
         }
     }
 
-    /// Must follow every change of a node. O(log nodes).
+    /// Updates a node's entry in `deadlines`, in O(log nodes). Call it after every change to a
+    /// node.
     fn reschedule(&mut self, node: usize) {
         let host = &mut self.hosts[node];
         let due_ns = host.deadline_ns();
@@ -144,41 +146,41 @@ impl Simulation<'_> {
         self.deadlines.extend(due_ns.map(|at_ns| (at_ns, node)));
     }
 
-    fn take(&mut self, node: usize, outputs: &Outputs) {
+    fn apply_outputs(&mut self, node: usize, outputs: &Outputs) {
         self.hosts[node].storage.extend_from_slice(&outputs.stored);
         let lines = outputs
             .lines()
-            .map(|line| Owned::Line(node, Bytes::copy_from_slice(line)));
+            .map(|line| QueuedInput::Line(node, Bytes::copy_from_slice(line)));
         self.inputs.extend(lines);
         self.reschedule(node);
     }
 }
 
-impl Hosts for Simulation<'_> {
-    const LINE_NS: TimeNs = 1_000;
+impl NodeBackend for Simulation<'_> {
+    const LINE_COST_NS: TimeNs = 1_000;
 
     fn start(&mut self, node: usize) {
         let host = &mut self.hosts[node];
         host.starts += 1;
         host.paused = false;
         let seed = host.seed.wrapping_add(host.starts);
-        let setup = Setup {
+        let setup = InstanceConfig {
             seed,
             wall_offset_ns: host.clock.wall_offset_ns(),
             storage: &host.storage,
         };
-        // That it can be built was tried before the run.
+        // Cannot fail, because `run` has already built this node once.
         host.instance = nodes::build(self.node, self.bug, setup).ok();
-        self.inputs.push_back(Owned::Started(node));
+        self.inputs.push_back(QueuedInput::Started(node));
         self.reschedule(node);
     }
 
     fn send(&mut self, node: usize, line: &[u8], now_ns: TimeNs) -> bool {
         let host = &mut self.hosts[node];
-        let shown_ns = host.clock.shown_ns(now_ns);
+        let local_ns = host.clock.local_time_ns(now_ns);
         if let Some(instance) = &mut host.instance {
-            let outputs = instance.on_line(shown_ns, line);
-            self.take(node, &outputs);
+            let outputs = instance.on_line(local_ns, line);
+            self.apply_outputs(node, &outputs);
         }
         true
     }
@@ -198,7 +200,7 @@ impl Hosts for Simulation<'_> {
         self.reschedule(node);
     }
 
-    fn skew(&mut self, node: usize, change: ClockChange, now_ns: TimeNs) {
+    fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {
         let host = &mut self.hosts[node];
         host.clock.set(change, now_ns);
         if let Some(instance) = &mut host.instance {

@@ -1,24 +1,24 @@
-//! How a run hears that it shall end early.
+//! Cancellation of a run in progress.
 
-use crate::stop::{Cause, Stops};
+use crate::stop::{Cancellation, StopReason};
 
-/// The way in which a run hears that it shall stop, and remembers that it did.
-pub(crate) struct Stop<'a> {
-    pub(crate) stops: &'a mut Stops,
-    pub(crate) cause: &'a mut Option<Cause>,
+/// A handle through which a driver waits for a stop request and records its reason.
+pub(crate) struct StopHandle<'a> {
+    pub(crate) cancellation: &'a mut Cancellation,
+    pub(crate) reason: &'a mut Option<StopReason>,
 }
 
-impl Stop<'_> {
-    /// Waits until the run shall stop, and says why; for ever if nothing can end it.
-    pub(crate) async fn requested(&mut self) -> String {
-        let cause = self.stops.next().await;
-        self.remember(cause)
+impl StopHandle<'_> {
+    /// Waits for a stop request or a limit, then records the reason and returns its description.
+    pub(crate) async fn wait(&mut self) -> String {
+        let cause = self.cancellation.cancelled().await;
+        self.record(cause)
     }
 
-    /// Remembers why the run stops, and says it.
-    pub(crate) fn remember(&mut self, cause: Cause) -> String {
+    /// Records the reason for stopping, and returns its description.
+    pub(crate) fn record(&mut self, cause: StopReason) -> String {
         let text = cause.as_str().to_owned();
-        *self.cause = Some(cause);
+        *self.reason = Some(cause);
         text
     }
 }

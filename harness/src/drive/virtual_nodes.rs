@@ -1,4 +1,4 @@
-//! The nodes of a run in virtual time: their processes in the world, and what is read of them.
+//! The node backend for virtual time: the traced processes and their stdout and stderr.
 
 use std::collections::VecDeque;
 use std::ffi::{CString, OsStr};
@@ -8,58 +8,59 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use vtime::{Command, What, World};
+use vtime::{Command, EventKind, World};
 
-use super::driver::Hosts;
-use super::real::{NodeReport, exit_of};
-use super::work_place::WorkPlace;
-use crate::confine::{OWN_DIRECTORY, Sandboxes, environment};
+use super::driver::NodeBackend;
+use super::real::{NodeReport, to_node_exit};
+use super::work_place::WorkDirs;
+use crate::confine::{STABLE_CWD_PATH, SandboxFactory, program_environment};
 use crate::core::TimeNs;
-use crate::plan::{ClockChange, Plan};
-use crate::stop::{Cause, EXIT_GRACE};
+use crate::plan::{ClockSkew, Plan};
+use crate::stop::{EXIT_GRACE_PERIOD, StopReason};
 use crate::supervisor::{
-    End, ExitStatus, Limits, LineSplitter, Piece, Program, StartError, StderrLog,
+    ExitStatus, ExitSummary, LineSplitter, NodeLimits, OutputSegment, Program, StartError,
+    StderrLog,
 };
 
-/// What a run in virtual time was like.
+/// The final state of a run in virtual time.
 pub(crate) struct VirtualRun {
-    /// What remains of the nodes.
+    /// The final report for each node.
     pub(crate) nodes: Vec<NodeReport>,
-    /// The world, with what was noticed.
+    /// The world, which holds the diagnostics of the run.
     pub(crate) world: World,
-    /// Where the nodes' files still are.
-    pub(crate) places: WorkPlace,
+    /// The nodes' working directories, which have not been moved to the run directory yet.
+    pub(crate) work_dirs: WorkDirs,
 }
 
-/// All nodes, started or not.
-pub(super) struct Nodes {
+/// The backend that runs nodes as traced processes in virtual time.
+pub(super) struct VirtualBackend {
     pub(super) world: World,
-    pub(super) limits: Limits,
-    /// Starts that are not reported to the core yet.
-    pub(super) started: VecDeque<(usize, Result<(), StartError>)>,
+    pub(super) limits: NodeLimits,
+    /// Results of process starts that have not been reported to the engine yet.
+    pub(super) pending_starts: VecDeque<(usize, Result<(), StartError>)>,
     program: Program,
     environment: Vec<CString>,
-    sandboxes: Sandboxes,
-    places: WorkPlace,
+    sandboxes: SandboxFactory,
+    work_dirs: WorkDirs,
     nodes: Vec<Node>,
     ids: Vec<String>,
-    looks: u32,
+    poll_count: u32,
 }
 
-/// It reads a file for each process.
-const LOOKS_AT_PROCESSOR_TIME: u32 = 10;
+/// Number of polls between CPU time checks, each of which reads one file per process.
+const CPU_CHECK_INTERVAL: u32 = 10;
 
 struct Node {
     lines: LineSplitter,
     stderr: StderrLog,
     starts: u32,
     exit: Option<ExitStatus>,
-    said_not_reading: bool,
-    /// It was killed a moment ago: what it had written by then is not heard any more.
-    deaf: bool,
+    reported_stdin_full: bool,
+    /// Set when the node is killed, so that its events in the current batch are discarded.
+    is_muted: bool,
 }
 
-impl Nodes {
+impl VirtualBackend {
     pub(super) fn new(
         mut world: World,
         program: &Program,
@@ -68,53 +69,57 @@ impl Nodes {
         cpu_limit: Duration,
     ) -> io::Result<Self> {
         let ids = &plan.node_ids;
-        let program = program.anchored(&std::env::current_dir()?);
-        let limits = Limits {
-            cpu: cpu_limit,
-            ..Limits::default()
+        let program = program.to_absolute(&std::env::current_dir()?);
+        let limits = NodeLimits {
+            max_cpu_time: cpu_limit,
+            ..NodeLimits::default()
         };
         std::fs::create_dir_all(nodes_dir)?;
         let node = |id: &String| -> io::Result<Node> {
             let log = nodes_dir.join(format!("{id}.stderr.log"));
             Ok(Node {
-                lines: LineSplitter::new(limits.line_bytes),
-                stderr: StderrLog::open(&log, limits.stderr_bytes, limits.stderr_tail_lines)?,
+                lines: LineSplitter::new(limits.max_line_bytes),
+                stderr: StderrLog::open(&log, limits.max_stderr_bytes, limits.stderr_tail_lines)?,
                 starts: 0,
                 exit: None,
-                said_not_reading: false,
-                deaf: false,
+                reported_stdin_full: false,
+                is_muted: false,
             })
         };
         Ok(Self {
             nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
-            places: WorkPlace::take(nodes_dir, plan)?,
-            environment: environment(&program, OWN_DIRECTORY.as_ref())
+            work_dirs: WorkDirs::acquire(nodes_dir, plan)?,
+            environment: program_environment(&program, STABLE_CWD_PATH.as_ref())
                 .into_iter()
-                .map(|(name, value)| text(&[name.into(), value].join("=".as_ref())))
+                .map(|(name, value)| to_c_string(&[name.into(), value].join("=".as_ref())))
                 .collect(),
-            sandboxes: Sandboxes::new(&program, nodes_dir).traced(world.stand_ins()),
-            started: VecDeque::new(),
+            sandboxes: SandboxFactory::new(&program, nodes_dir).with_tracer(world.stub_directory()),
+            pending_starts: VecDeque::new(),
             ids: ids.clone(),
-            looks: 0,
+            poll_count: 0,
             world,
             limits,
             program,
         })
     }
 
-    fn begin(&mut self, node: usize) -> Result<(), StartError> {
-        self.program.check()?;
-        let bin = text(self.program.bin.as_os_str());
-        let args = self.program.args.iter().map(|arg| text(OsStr::new(arg)));
+    fn spawn(&mut self, node: usize) -> Result<(), StartError> {
+        self.program.validate()?;
+        let bin = to_c_string(self.program.bin.as_os_str());
+        let args = self
+            .program
+            .args
+            .iter()
+            .map(|arg| to_c_string(OsStr::new(arg)));
         let command = Command {
             args: std::iter::once(bin.clone()).chain(args).collect(),
             program: bin,
             env: self.environment.clone(),
-            directory: self.places.directory(node).to_owned(),
+            directory: self.work_dirs.directory(node).to_owned(),
             stderr: None,
             sandbox: self
                 .sandboxes
-                .of(self.places.directory(node))
+                .create(self.work_dirs.directory(node))
                 .map_err(|error| StartError::diagnose(&self.program, &error))?,
         };
         self.world
@@ -124,83 +129,90 @@ impl Nodes {
                     StartError::diagnose(&self.program, &io::Error::from_raw_os_error(errno))
                 }
                 vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => {
-                    StartError::Machine {
+                    StartError::HostFailure {
                         reason: error.to_string(),
                     }
                 }
             })
     }
 
-    pub(super) fn count(&self) -> usize {
+    pub(super) fn node_count(&self) -> usize {
         self.nodes.len()
     }
 
-    /// Whether a node has had its processor time; looked at now and then.
-    pub(super) fn out_of_processor_time(&mut self) -> Option<Cause> {
-        self.looks += 1;
-        if !self.looks.is_multiple_of(LOOKS_AT_PROCESSOR_TIME) {
+    /// Returns a stop reason if a node has reached its CPU limit. Only checks on every tenth call.
+    pub(super) fn poll_cpu_limit(&mut self) -> Option<StopReason> {
+        self.poll_count += 1;
+        if !self.poll_count.is_multiple_of(CPU_CHECK_INTERVAL) {
             return None;
         }
-        let limit = self.limits.cpu;
-        let spent = |node: &usize| self.world.processor_time(*node) >= limit;
-        let node = (0..self.nodes.len()).find(spent)?;
-        Cause::of_exit(&self.ids[node], ExitStatus::Spent(limit))
+        let limit = self.limits.max_cpu_time;
+        let is_over_limit = |node: &usize| self.world.cpu_time(*node) >= limit;
+        let node = (0..self.nodes.len()).find(is_over_limit)?;
+        StopReason::from_exit_status(&self.ids[node], ExitStatus::CpuLimitExceeded(limit))
     }
 
-    pub(super) fn is_deaf(&self, node: usize) -> bool {
-        self.nodes[node].deaf
+    /// Returns whether the node was killed during the current batch of events.
+    pub(super) fn is_muted(&self, node: usize) -> bool {
+        self.nodes[node].is_muted
     }
 
-    /// What comes from now on was written by nodes that live.
-    pub(super) fn hear_all(&mut self) {
+    /// Stops discarding the events of killed nodes. Call it before each new batch of events.
+    pub(super) fn unmute_all(&mut self) {
         for node in &mut self.nodes {
-            node.deaf = false;
+            node.is_muted = false;
         }
     }
 
-    pub(super) fn split(&mut self, node: usize, bytes: &[u8]) -> Vec<Piece> {
+    /// Appends `bytes` to a node's stdout buffer and returns the lines that are now complete.
+    pub(super) fn split_lines(&mut self, node: usize, bytes: &[u8]) -> Vec<OutputSegment> {
         let lines = &mut self.nodes[node].lines;
-        lines.room(bytes.len()).extend_from_slice(bytes);
+        lines.buffer_mut(bytes.len()).extend_from_slice(bytes);
         lines.split()
     }
 
-    /// See [`LineSplitter::unterminated`].
-    pub(super) fn unterminated(&self, node: usize) -> Option<Vec<u8>> {
-        self.nodes[node].lines.unterminated().map(<[u8]>::to_vec)
+    /// Returns a node's output after its last newline. See [`LineSplitter::unterminated`].
+    pub(super) fn unterminated_output(&self, node: usize) -> Option<Vec<u8>> {
+        self.nodes[node]
+            .lines
+            .unterminated_object()
+            .map(<[u8]>::to_vec)
     }
 
-    /// What a node that ended had written of a last line.
-    pub(super) fn half_line(&mut self, node: usize) -> Option<Bytes> {
-        let fresh = LineSplitter::new(self.limits.line_bytes);
+    /// Takes the unterminated last line of a node that has exited.
+    pub(super) fn take_partial_line(&mut self, node: usize) -> Option<Bytes> {
+        let fresh = LineSplitter::new(self.limits.max_line_bytes);
         std::mem::replace(&mut self.nodes[node].lines, fresh).finish()
     }
 
-    pub(super) fn log(&mut self, node: usize, bytes: &[u8], now_ns: TimeNs) {
-        self.nodes[node].stderr.mark(now_ns);
+    pub(super) fn append_stderr(&mut self, node: usize, bytes: &[u8], now_ns: TimeNs) {
+        self.nodes[node].stderr.record_timestamp(now_ns);
         self.nodes[node].stderr.append(bytes);
     }
 
     /// Records that a node's process exited. The cause is found in its exit status and the last
     /// lines of its stderr.
-    pub(super) fn exited(&mut self, node: usize, status: ExitStatus) -> End {
+    pub(super) fn record_exit(&mut self, node: usize, status: ExitStatus) -> ExitSummary {
         self.nodes[node].exit = Some(status);
-        End::of(status, &self.nodes[node].stderr.tail())
+        ExitSummary::new(status, &self.nodes[node].stderr.tail())
     }
 
-    /// Ends all processes, after a grace period if `is_graceful`. The reports describe the nodes
-    /// as they were before it.
+    /// Kills all processes, after a grace period if `is_graceful`. The reports describe the nodes
+    /// before this shutdown.
     pub(super) fn finish(mut self, is_graceful: bool) -> VirtualRun {
         let report = |node: &Node| NodeReport {
-            exit: node.exit.map(exit_of),
+            exit: node.exit.map(to_node_exit),
             starts: node.starts,
             stderr_tail: node.stderr.tail(),
-            stderr_truncated: node.stderr.truncated(),
+            stderr_truncated: node.stderr.is_truncated(),
         };
         let reports = self.nodes.iter().map(report).collect();
         if is_graceful {
-            self.world.shut_down(EXIT_GRACE, |event| {
-                if let What::Stderr(bytes) = event.what {
-                    self.nodes[event.node].stderr.mark(event.time_ns);
+            self.world.shut_down(EXIT_GRACE_PERIOD, |event| {
+                if let EventKind::Stderr(bytes) = event.kind {
+                    self.nodes[event.node]
+                        .stderr
+                        .record_timestamp(event.time_ns);
                     self.nodes[event.node].stderr.append(&bytes);
                 }
             });
@@ -211,32 +223,32 @@ impl Nodes {
         VirtualRun {
             nodes: reports,
             world: self.world,
-            places: self.places,
+            work_dirs: self.work_dirs,
         }
     }
 }
 
-impl Hosts for Nodes {
-    const LINE_NS: TimeNs = 1_000;
+impl NodeBackend for VirtualBackend {
+    const LINE_COST_NS: TimeNs = 1_000;
 
     fn start(&mut self, node: usize) {
-        let known = &mut self.nodes[node];
-        known.starts += 1;
-        known.exit = None;
-        known.lines = LineSplitter::new(self.limits.line_bytes);
-        let started = self.begin(node);
-        self.started.push_back((node, started));
+        let state = &mut self.nodes[node];
+        state.starts += 1;
+        state.exit = None;
+        state.lines = LineSplitter::new(self.limits.max_line_bytes);
+        let started = self.spawn(node);
+        self.pending_starts.push_back((node, started));
     }
 
     fn send(&mut self, node: usize, line: &[u8], _now_ns: TimeNs) -> bool {
         self.world.send(node, line);
-        let is_full = self.world.unread_bytes(node) > self.limits.stdin_backlog_bytes;
-        !is_full || std::mem::replace(&mut self.nodes[node].said_not_reading, true)
+        let is_full = self.world.buffered_stdin_bytes(node) > self.limits.stdin_backlog_bytes;
+        !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
     }
 
     fn kill(&mut self, node: usize) {
         self.world.kill(node);
-        self.nodes[node].deaf = true;
+        self.nodes[node].is_muted = true;
     }
 
     fn pause(&mut self, node: usize) {
@@ -247,17 +259,17 @@ impl Hosts for Nodes {
         self.world.resume(node);
     }
 
-    fn skew(&mut self, node: usize, change: ClockChange, now_ns: TimeNs) {
-        let skew = vtime::Skew {
+    fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {
+        let skew = vtime::ClockSkew {
             offset_ns: change.offset_ns,
             drift_ppm: change.drift_ppm,
         };
-        self.world.skew(node, skew, now_ns);
+        self.world.set_clock_skew(node, skew, now_ns);
     }
 }
 
-/// For execve; what stands behind a zero byte would be cut off by it anyway.
-fn text(text: &OsStr) -> CString {
+/// Converts an argument for `execve`. Truncates it at the first NUL byte, as the kernel would.
+fn to_c_string(text: &OsStr) -> CString {
     let bytes = text.as_bytes();
     let end = bytes
         .iter()

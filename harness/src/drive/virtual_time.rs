@@ -1,29 +1,32 @@
 //! Runs real processes under a virtual clock.
 //!
-//! Time stands still while a node can run. A line leaves a node at the node's own time, which may
-//! be a little ahead; the world's clock follows, so that no message arrives before it was sent.
+//! Time does not advance while any node is runnable. A node writes each line at its own local time,
+//! which may be slightly ahead. The world's clock then catches up, so that no message arrives
+//! before it was sent.
 
 use std::io;
 use std::path::Path;
 
-use vtime::{Event as WorldEvent, Progress, Stretch, What, World};
+use vtime::{Event as WorldEvent, EventKind, Progress, TimeSlice, World};
 use workloads::{Event, Workload};
 
-use super::Stop;
+use super::StopHandle;
 use super::driver::Driver;
-use super::virtual_nodes::{Nodes, VirtualRun};
+use super::virtual_nodes::{VirtualBackend, VirtualRun};
 use crate::core::{
-    Computation, ComputingLimits, Core, HostLimits, Input, Judged, LINES_PER_VIRTUAL_SECOND,
+    Computation, ComputeLimits, Engine, EngineOutcome, HostLimits, Input,
+    MAX_LINES_PER_VIRTUAL_SECOND,
 };
 use crate::plan::Plan;
-use crate::stop::Cause;
-use crate::supervisor::{End, ExitStatus, Piece, Program};
+use crate::stop::StopReason;
+use crate::supervisor::{ExitStatus, ExitSummary, OutputSegment, Program};
 
-/// Runs a plan with this program in this world. Every event goes to the sink as it happens; a
-/// request to stop ends the run early. Returns when no process is left.
+/// Runs a plan with `program` in virtual time, and passes each event to `sink` as it happens. A
+/// stop request ends the run early. Returns after all processes have exited.
 ///
 /// # Errors
-/// When the nodes' directories cannot be made.
+///
+/// Fails if the nodes' directories cannot be created.
 pub(crate) async fn run(
     world: World,
     plan: &Plan,
@@ -31,87 +34,89 @@ pub(crate) async fn run(
     program: &Program,
     nodes_dir: &Path,
     sink: &mut dyn FnMut(&Event),
-    stop: &mut Stop<'_>,
-) -> io::Result<(VirtualRun, Judged)> {
+    stop: &mut StopHandle<'_>,
+) -> io::Result<(VirtualRun, EngineOutcome)> {
     let limits = HostLimits {
-        // Starting takes no virtual time, and must not depend on the machine.
-        starting_at_once: usize::MAX,
+        // Startup takes no virtual time, and a host-specific limit would break determinism.
+        max_concurrent_starts: usize::MAX,
         language: program.language(),
-        lines_per_second: Some(LINES_PER_VIRTUAL_SECOND),
+        max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
     };
-    let cpu_limit = stop.stops.budget.cpu_limit(plan.options.time_limit);
-    let nodes = Nodes::new(world, program, nodes_dir, plan, cpu_limit)?;
-    let mut driver = Driver::begin(Core::new(plan, workload, limits), nodes, sink);
-    let computing = stop.stops.budget.computing(&plan.options);
-    driver.run(stop, computing).await;
-    let is_graceful = stop.cause.is_none() && !driver.was_aborted();
-    let (nodes, judged) = driver.finish();
-    Ok((nodes.finish(is_graceful), judged))
+    let cpu_limit = stop.cancellation.limits.cpu_limit(plan.options.time_limit);
+    let nodes = VirtualBackend::new(world, program, nodes_dir, plan, cpu_limit)?;
+    let mut driver = Driver::start(Engine::new(plan, workload, limits), nodes, sink);
+    let compute_limits = stop.cancellation.limits.compute_limits(&plan.options);
+    driver.run(stop, compute_limits).await;
+    let is_graceful = stop.reason.is_none() && !driver.was_aborted();
+    let (nodes, checked_run) = driver.finish();
+    Ok((nodes.finish(is_graceful), checked_run))
 }
 
-impl Driver<'_, Nodes> {
-    async fn run(&mut self, stop: &mut Stop<'_>, limits: ComputingLimits) {
+impl Driver<'_, VirtualBackend> {
+    async fn run(&mut self, stop: &mut StopHandle<'_>, limits: ComputeLimits) {
         while !self.is_done {
-            if let Err(failure) = self.run_a_stretch() {
-                self.step(Input::Interrupt(stop.remember(failure)));
+            if let Err(failure) = self.run_time_slice() {
+                self.step(Input::Interrupt(stop.record(failure)));
             }
             if !self.is_done {
-                self.look_for_loops(limits);
+                self.check_for_infinite_loops(limits);
             }
             if !self.is_done
-                && let Some(reason) = self.reason_to_stop(stop).await
+                && let Some(reason) = self.poll_stop_reason(stop).await
             {
                 self.step(Input::Interrupt(reason));
             }
         }
     }
 
-    /// Fails if the machine is out of a resource.
-    fn run_a_stretch(&mut self) -> Result<(), Cause> {
-        let (stretch, mut events) = (Stretch::begin(), Vec::new());
-        while !self.is_done && !stretch.is_over() {
-            self.tell_of_starts()?;
-            self.hosts.hear_all();
-            let progress = self.hosts.world.run(&mut events);
-            if let Some(error) = self.hosts.world.resource_error() {
-                return Err(Cause::Machine(format!("tracing the nodes failed: {error}")));
+    /// Runs the world for one time slice. Fails if the host runs out of a resource.
+    fn run_time_slice(&mut self) -> Result<(), StopReason> {
+        let (time_slice, mut events) = (TimeSlice::start(), Vec::new());
+        while !self.is_done && !time_slice.is_expired() {
+            self.report_starts()?;
+            self.backend.unmute_all();
+            let progress = self.backend.world.run(&mut events);
+            if let Some(error) = self.backend.world.resource_error() {
+                return Err(StopReason::HostFailure(format!(
+                    "tracing the nodes failed: {error}"
+                )));
             }
             if events.is_empty() && progress == Progress::Unfinished {
                 continue;
             }
             if events.is_empty() {
-                self.jump();
+                self.advance_to_next_deadline();
             } else {
-                // In the order of their times, then of the nodes.
+                // The sort is stable, so simultaneous events stay in node order.
                 events.sort_by_key(|event| event.time_ns);
-                events.drain(..).for_each(|event| self.node_event(event));
+                events.drain(..).for_each(|event| self.on_node_event(event));
             }
             if progress == Progress::Quiescent {
-                self.hosts.world.advance_to(self.now_ns);
+                self.backend.world.advance_to(self.now_ns);
             }
         }
         Ok(())
     }
 
-    /// Why the run must stop now, if it must: a signal such as Ctrl-C, the limit of wall-clock
-    /// time, or a node's limit of processor time.
-    async fn reason_to_stop(&mut self, stop: &mut Stop<'_>) -> Option<String> {
-        if let Some(reason) = requested(stop).await {
+    /// Returns the reason if the run must stop now: a signal such as Ctrl-C, the wall-clock limit,
+    /// or a node's CPU limit.
+    async fn poll_stop_reason(&mut self, stop: &mut StopHandle<'_>) -> Option<String> {
+        if let Some(reason) = poll_stop_request(stop).await {
             return Some(reason);
         }
-        let cause = self.hosts.out_of_processor_time()?;
-        Some(stop.remember(cause))
+        let cause = self.backend.poll_cpu_limit()?;
+        Some(stop.record(cause))
     }
 
-    fn look_for_loops(&mut self, limits: ComputingLimits) {
-        for node in 0..self.hosts.count() {
-            let is_asked = self.is_asked(node);
-            self.hosts.world.set_awaited(node, is_asked);
-            let time = self.hosts.world.take_computing_time(node);
+    fn check_for_infinite_loops(&mut self, limits: ComputeLimits) {
+        for node in 0..self.backend.node_count() {
+            let has_pending_request = self.has_pending_request(node);
+            self.backend.world.set_awaited(node, has_pending_request);
+            let time = self.backend.world.take_compute_time(node);
             if !time.is_zero() {
                 let computation = Computation {
                     time,
-                    is_self_contained: self.hosts.world.is_self_contained(node),
+                    is_self_contained: self.backend.world.is_self_contained(node),
                     limits,
                 };
                 self.step(Input::Computing(node, computation));
@@ -119,9 +124,9 @@ impl Driver<'_, Nodes> {
         }
     }
 
-    /// Goes to the next moment at which something is due.
-    fn jump(&mut self) {
-        let world_ns = self.hosts.world.next_deadline_ns();
+    /// Advances the clock to the next deadline of the engine or the world.
+    fn advance_to_next_deadline(&mut self) {
+        let world_ns = self.backend.world.next_deadline_ns();
         match world_ns.into_iter().chain(self.next_deadline_ns()).min() {
             Some(at_ns) => {
                 self.now_ns = self.now_ns.max(at_ns);
@@ -131,12 +136,12 @@ impl Driver<'_, Nodes> {
         }
     }
 
-    fn tell_of_starts(&mut self) -> Result<(), Cause> {
-        while let Some((node, started)) = self.hosts.started.pop_front() {
+    fn report_starts(&mut self) -> Result<(), StopReason> {
+        while let Some((node, started)) = self.backend.pending_starts.pop_front() {
             match started {
                 Ok(()) => self.step(Input::Started(node)),
                 Err(error) => {
-                    Cause::of_start(&error).map_or(Ok(()), Err)?;
+                    StopReason::from_start_error(&error).map_or(Ok(()), Err)?;
                     let hint = error.hint().unwrap_or_default();
                     self.step(Input::StartFailed(node, error.to_string(), hint));
                 }
@@ -145,61 +150,64 @@ impl Driver<'_, Nodes> {
         Ok(())
     }
 
-    fn node_event(&mut self, event: WorldEvent) {
+    fn on_node_event(&mut self, event: WorldEvent) {
         let node = event.node;
-        if self.hosts.is_deaf(node) {
+        if self.backend.is_muted(node) {
             return;
         }
         self.now_ns = self.now_ns.max(event.time_ns);
-        match event.what {
-            What::Stdout(bytes) => {
-                for piece in self.hosts.split(node, &bytes) {
-                    self.piece(node, &piece);
+        match event.kind {
+            EventKind::Stdout(bytes) => {
+                for piece in self.backend.split_lines(node, &bytes) {
+                    self.on_stdout_piece(node, &piece);
                 }
-                if let Some(text) = self.hosts.unterminated(node) {
-                    self.note_unterminated(node, &text);
+                if let Some(text) = self.backend.unterminated_output(node) {
+                    self.record_unterminated(node, &text);
                 }
             }
-            What::Stderr(bytes) => self.hosts.log(node, &bytes, self.now_ns),
-            What::Exited(exit) => {
-                if let Some(half) = self.hosts.half_line(node) {
-                    self.step(Input::HalfLine(node, &half));
+            EventKind::Stderr(bytes) => self.backend.append_stderr(node, &bytes, self.now_ns),
+            EventKind::Exited(exit) => {
+                if let Some(partial) = self.backend.take_partial_line(node) {
+                    self.step(Input::PartialLine(node, &partial));
                 }
                 let status = match exit {
-                    vtime::Exit::Code(code) => ExitStatus::Code(code),
-                    vtime::Exit::Signal(signal) => ExitStatus::Signal(signal),
+                    vtime::ExitStatus::Code(code) => ExitStatus::Code(code),
+                    vtime::ExitStatus::Signal(signal) => ExitStatus::Signal(signal),
                 };
-                let End { how, error } = self.hosts.exited(node, status);
+                let ExitSummary {
+                    description: how,
+                    error,
+                } = self.backend.record_exit(node, status);
                 self.step(Input::Exited(node, how, error));
             }
         }
     }
 
-    fn piece(&mut self, node: usize, piece: &Piece) {
+    fn on_stdout_piece(&mut self, node: usize, piece: &OutputSegment) {
         match piece {
-            Piece::Lines(block) => {
+            OutputSegment::Lines(block) => {
                 let body = block.strip_suffix(b"\n").unwrap_or(block);
                 for line in body.split(|byte| *byte == b'\n') {
-                    if !self.hosts.is_deaf(node) {
+                    if !self.backend.is_muted(node) {
                         self.step(Input::Line(node, line));
                     }
                 }
             }
-            Piece::TooLong(prefix) => {
-                let limit_bytes = self.hosts.limits.line_bytes;
+            OutputSegment::TooLong(prefix) => {
+                let limit_bytes = self.backend.limits.max_line_bytes;
                 self.step(Input::LineTooLong(node, prefix, limit_bytes));
             }
         }
     }
 }
 
-/// Lets signals in, and looks whether the run shall stop.
-async fn requested(stop: &mut Stop<'_>) -> Option<String> {
-    // Once for the task that hears signals, once for its message to arrive.
+/// Yields to the signal handler, then checks for a stop request without blocking.
+async fn poll_stop_request(stop: &mut StopHandle<'_>) -> Option<String> {
+    // Yield twice: once to run the signal task, and once for its message to arrive.
     tokio::task::yield_now().await;
     tokio::select! {
         biased;
-        reason = stop.requested() => Some(reason),
+        reason = stop.wait() => Some(reason),
         () = tokio::task::yield_now() => None,
     }
 }

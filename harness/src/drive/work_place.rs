@@ -1,8 +1,8 @@
-//! Where nodes run in virtual time: directories whose path is the same from run to run, because a
-//! node may show it.
+//! Working directories for nodes in virtual time. Their paths are the same in every run, because a
+//! node's output may depend on them.
 //!
-//! They are `/tmp/splitbrain-USER/SLOT/NODE`, in a slot that no other run has. While a run
-//! lasts, its directory has links to them; afterwards it has the directories themselves.
+//! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot. During the run,
+//! the run directory holds symlinks to them. Afterwards they are moved there.
 //!
 //! A sandbox with namespaces hides the slot number ([`mount_point`]). For other sandboxes, a run
 //! prefers a slot that depends on its plan, so that unrelated runs rarely displace it.
@@ -13,43 +13,43 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{Flock, FlockArg};
-use results::run_dir::{make_ours, remove_tree};
+use results::run_dir::{make_writable, remove_tree};
 
 use crate::plan::Plan;
 
-/// More runs at a time than any machine has.
-const SLOTS: u32 = 100;
+/// Number of slots, which limits the concurrent runs of one user.
+const SLOT_COUNT: u32 = 100;
 
-/// The directories of one run.
-pub(crate) struct WorkPlace {
+/// The nodes' working directories for one run, in a locked slot.
+pub(crate) struct WorkDirs {
     slot: PathBuf,
-    /// Each node's directory, and where it belongs afterwards.
+    /// Each node's working directory and its final path in the run directory.
     nodes: Vec<(PathBuf, PathBuf)>,
     _lock: Flock<File>,
 }
 
-impl WorkPlace {
-    /// Takes a slot, and makes an empty directory for each node.
-    pub(crate) fn take(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
+impl WorkDirs {
+    /// Locks a free slot, creates an empty directory for each node, and links it from `nodes_dir`.
+    pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
         let hash = blake3::hash(&serde_json::to_vec(&(plan.seed, &plan.options))?);
         let preferred = hash.as_bytes()[0].into();
-        Self::take_below(&root()?, preferred, nodes_dir, &plan.node_ids)
+        Self::acquire_in(&ensure_work_root()?, preferred, nodes_dir, &plan.node_ids)
     }
 
-    fn take_below(
+    fn acquire_in(
         root: &Path,
         preferred: u32,
         nodes_dir: &Path,
         ids: &[String],
     ) -> io::Result<Self> {
-        let (slot, lock) = free_slot(root, preferred)?;
+        let (slot, lock) = lock_free_slot(root, preferred)?;
         fs::create_dir_all(nodes_dir)?;
         let mut nodes = Vec::new();
         for id in ids {
-            let (here, there) = (slot.join(id), nodes_dir.join(id));
-            fs::create_dir_all(&here)?;
-            symlink(&here, &there)?;
-            nodes.push((here, there));
+            let (work_dir, final_dir) = (slot.join(id), nodes_dir.join(id));
+            fs::create_dir_all(&work_dir)?;
+            symlink(&work_dir, &final_dir)?;
+            nodes.push((work_dir, final_dir));
         }
         Ok(Self {
             slot,
@@ -58,38 +58,40 @@ impl WorkPlace {
         })
     }
 
-    /// Where a node runs.
+    /// Returns a node's working directory.
     pub(crate) fn directory(&self, node: usize) -> &Path {
         &self.nodes[node].0
     }
 
-    /// Puts the directories where they belong.
+    /// Moves the working directories into the run directory and releases the slot.
     ///
     /// # Errors
-    /// When something of them could not be copied; the rest is there.
-    pub(crate) fn hand_over(mut self) -> io::Result<()> {
-        self.put_back()
+    ///
+    /// Returns the first error from moving a directory or removing the slot. The other directories
+    /// are still moved.
+    pub(crate) fn persist(mut self) -> io::Result<()> {
+        self.move_to_run_dir()
     }
 
-    fn put_back(&mut self) -> io::Result<()> {
+    fn move_to_run_dir(&mut self) -> io::Result<()> {
         let mut first_error = Ok(());
-        for (here, there) in std::mem::take(&mut self.nodes) {
-            first_error = first_error.and(put(&here, &there));
+        for (work_dir, final_dir) in std::mem::take(&mut self.nodes) {
+            first_error = first_error.and(move_dir(&work_dir, &final_dir));
         }
         first_error.and(remove_tree(&self.slot))
     }
 }
 
-impl Drop for WorkPlace {
+impl Drop for WorkDirs {
     fn drop(&mut self) {
         if !self.nodes.is_empty() {
-            // What stays behind is removed by the next run that has the slot.
-            let _left = self.put_back();
+            // Errors are ignored, because the next run in this slot removes any leftovers.
+            let _ignored = self.move_to_run_dir();
         }
     }
 }
 
-/// The directory of all slots.
+/// Returns the per-user directory that contains all slots.
 pub(crate) fn work_root() -> PathBuf {
     format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
 }
@@ -102,66 +104,67 @@ pub(crate) fn mount_point(directory: &Path) -> PathBuf {
         .join(directory.file_name().unwrap_or_default())
 }
 
-/// A directory of this user alone.
-fn root() -> io::Result<PathBuf> {
+/// Creates the work root with mode 0700, and checks that the current user owns it.
+fn ensure_work_root() -> io::Result<PathBuf> {
     let user = nix::unistd::getuid();
     let root = work_root();
     match fs::DirBuilder::new().mode(0o700).create(&root) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
-    let found = fs::symlink_metadata(&root)?;
-    if found.is_dir() && found.uid() == user.as_raw() {
+    let metadata = fs::symlink_metadata(&root)?;
+    if metadata.is_dir() && metadata.uid() == user.as_raw() {
         Ok(root)
     } else {
-        let what = format!(
+        let message = format!(
             "{} is not a directory owned by the current user",
             root.display()
         );
-        Err(io::Error::other(what))
+        Err(io::Error::other(message))
     }
 }
 
-fn free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
-    for number in (0..SLOTS).map(|step| (preferred + step) % SLOTS) {
+fn lock_free_slot(root: &Path, preferred: u32) -> io::Result<(PathBuf, Flock<File>)> {
+    for number in (0..SLOT_COUNT).map(|step| (preferred + step) % SLOT_COUNT) {
         let slot = root.join(format!("{number:02}"));
         let lock = File::create(slot.with_extension("lock"))?;
         if let Ok(lock) = Flock::lock(lock, FlockArg::LockExclusiveNonblock)
-            // A run that was killed may have left something; what cannot be removed may stay.
+            // Remove the leftovers of a killed run. If that fails, skip this slot.
             && remove_tree(&slot).is_ok()
         {
             return Ok((slot, lock));
         }
     }
     Err(io::Error::other(format!(
-        "more than {SLOTS} concurrent runs"
+        "more than {SLOT_COUNT} concurrent runs"
     )))
 }
 
-/// Moves a directory to where there is a link to it.
-fn put(here: &Path, there: &Path) -> io::Result<()> {
-    fs::remove_file(there)?;
-    make_ours(here);
-    match fs::rename(here, there) {
-        // On another file system: copied.
-        Err(_) => copy(here, there),
+/// Replaces the symlink `to` with the directory `from`.
+fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
+    fs::remove_file(to)?;
+    make_writable(from);
+    match fs::rename(from, to) {
+        // `rename` fails across file systems, so fall back to copying.
+        Err(_) => copy_tree(from, to),
         moved => moved,
     }
 }
 
-/// Copies all files, directories and links that can be copied; the first error with what could not.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
+/// Copies files, directories and symlinks recursively. An error skips the rest of its directory,
+/// and the first error is returned.
+fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
     let mut first_error = Ok(());
-    let mut waiting = vec![(from.to_owned(), to.to_owned())];
-    while let Some((from, to)) = waiting.pop() {
-        make_ours(&from);
+    let mut stack = vec![(from.to_owned(), to.to_owned())];
+    while let Some((from, to)) = stack.pop() {
+        make_writable(&from);
         let entries = fs::create_dir_all(&to).and_then(|()| fs::read_dir(&from));
         let copied = entries.and_then(|entries| {
             for entry in entries {
                 let entry = entry?;
                 let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
                 if kind.is_dir() {
-                    waiting.push((entry.path(), target));
+                    stack.push((entry.path(), target));
                 } else if kind.is_symlink() {
                     symlink(fs::read_link(entry.path())?, target)?;
                 } else if kind.is_file() {
@@ -185,51 +188,53 @@ mod tests {
     }
 
     #[test]
-    fn two_runs_at_a_time_have_two_places_and_one_after_the_other_the_same() {
+    fn slots_are_exclusive_and_reused() {
         let temp = tempfile::tempdir().expect("a directory");
-        let take = |run: &str| {
-            let place = WorkPlace::take_below(temp.path(), 0, &temp.path().join(run), &ids());
-            place.expect("a place")
+        let acquire = |run: &str| {
+            let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &temp.path().join(run), &ids());
+            work_dirs.expect("a slot is free")
         };
-        let (first, second) = (take("a"), take("b"));
+        let (first, second) = (acquire("a"), acquire("b"));
         assert_eq!(first.directory(1), temp.path().join("00/n1"));
         assert_eq!(second.directory(1), temp.path().join("01/n1"));
-        first.hand_over().expect("handed over");
-        assert_eq!(take("c").directory(0), temp.path().join("00/n0"));
+        first.persist().expect("the directories can be moved");
+        assert_eq!(acquire("c").directory(0), temp.path().join("00/n0"));
     }
 
     #[test]
-    fn what_a_node_wrote_is_reachable_at_any_time() {
+    fn node_files_are_readable_during_and_after_run() {
         let temp = tempfile::tempdir().expect("a directory");
         let run = temp.path().join("run");
-        let place = WorkPlace::take_below(temp.path(), 0, &run, &ids()).expect("a place");
-        fs::write(place.directory(0).join("log"), "text").expect("written");
+        let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &run, &ids()).expect("a slot is free");
+        fs::write(work_dirs.directory(0).join("log"), "text").expect("written");
         let read = || fs::read_to_string(run.join("n0/log")).expect("readable");
         assert_eq!(read(), "text");
-        place.hand_over().expect("handed over");
+        work_dirs.persist().expect("the directories can be moved");
         assert_eq!(read(), "text");
         assert!(
             !fs::symlink_metadata(run.join("n0"))
-                .expect("there")
+                .expect("the directory exists")
                 .is_symlink()
         );
         assert!(!temp.path().join("00").exists());
     }
 
     #[test]
-    fn what_a_killed_run_left_is_gone() {
+    fn leftovers_of_killed_run_are_removed() {
         let temp = tempfile::tempdir().expect("a directory");
         fs::create_dir_all(temp.path().join("00/n0/old")).expect("left over");
         let run = temp.path().join("run");
-        let place = WorkPlace::take_below(temp.path(), 0, &run, &ids()).expect("a place");
+        let work_dirs = WorkDirs::acquire_in(temp.path(), 0, &run, &ids()).expect("a slot is free");
         assert_eq!(
-            fs::read_dir(place.directory(0)).expect("readable").count(),
+            fs::read_dir(work_dirs.directory(0))
+                .expect("readable")
+                .count(),
             0
         );
     }
 
     #[test]
-    fn files_are_copied_where_they_cannot_be_moved_and_pipes_are_left_out() {
+    fn copy_tree_keeps_symlinks_and_skips_fifos() {
         let temp = tempfile::tempdir().expect("a directory");
         let (from, to) = (temp.path().join("from"), temp.path().join("to"));
         fs::create_dir_all(from.join("a/b")).expect("made");
@@ -237,9 +242,9 @@ mod tests {
         symlink("/dev/zero", from.join("endless")).expect("a link");
         nix::unistd::mkfifo(&from.join("pipe"), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
         fs::set_permissions(from.join("a"), fs::Permissions::from_mode(0o500)).expect("read-only");
-        copy(&from, &to).expect("copied");
+        copy_tree(&from, &to).expect("copied");
         assert_eq!(
-            fs::read_to_string(to.join("a/b/file")).expect("there"),
+            fs::read_to_string(to.join("a/b/file")).expect("the file was copied"),
             "text"
         );
         assert!(fs::read_link(to.join("endless")).is_ok());

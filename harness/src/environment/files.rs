@@ -1,4 +1,4 @@
-//! The files that nodes are started from, and their hashes.
+//! Finds and hashes the files that make up a node's program.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -11,13 +11,17 @@ use crate::supervisor::{Program, find_in_path};
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;
 
-/// The program, its interpreters, and its arguments that are files.
-pub(super) fn files_of(program: &Program) -> Vec<ProgramFile> {
-    let mut files = vec![file(FileRole::Program, &program.bin)];
+/// Lists and hashes the executable, its interpreters, and any arguments that name files.
+pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
+    let mut files = vec![describe_file(FileRole::Program, &program.bin)];
     let mut script = program.bin.clone();
     for _ in 0..MAX_INTERPRETERS {
-        let found = interpreters_of(&script);
-        files.extend(found.iter().map(|path| file(FileRole::Interpreter, path)));
+        let found = shebang_interpreters(&script);
+        files.extend(
+            found
+                .iter()
+                .map(|path| describe_file(FileRole::Interpreter, path)),
+        );
         match found.last() {
             Some(last) => script.clone_from(last),
             None => break,
@@ -28,23 +32,23 @@ pub(super) fn files_of(program: &Program) -> Vec<ProgramFile> {
     files.extend(
         arguments
             .filter(is_file)
-            .map(|path| file(FileRole::Argument, path)),
+            .map(|path| describe_file(FileRole::Argument, path)),
     );
     files
 }
 
-fn file(role: FileRole, path: &Path) -> ProgramFile {
+fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
     ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),
         bytes: fs::metadata(path).map_or(0, |m| m.len()),
-        hash: hash(path),
+        hash: hash_file(path),
     }
 }
 
-/// The interpreter in the first line of a script, and with `env` also the program that `env` runs.
-pub(crate) fn interpreters_of(script: &Path) -> Vec<PathBuf> {
-    let Some(line) = first_line(script) else {
+/// Returns the interpreter in a script's shebang line. For `env`, also returns the program it runs.
+pub(crate) fn shebang_interpreters(script: &Path) -> Vec<PathBuf> {
+    let Some(line) = read_shebang(script) else {
         return Vec::new();
     };
     let mut words = line.split_ascii_whitespace();
@@ -53,15 +57,15 @@ pub(crate) fn interpreters_of(script: &Path) -> Vec<PathBuf> {
     };
     let is_env = interpreter.file_name().is_some_and(|name| name == "env");
     // `env -S NAME=value program`: options and assignments come before the program.
-    let named = words.find(|word| !word.starts_with('-') && !word.contains('='));
-    let found = named
+    let command = words.find(|word| !word.starts_with('-') && !word.contains('='));
+    let found = command
         .filter(|_| is_env)
         .and_then(|name| find_in_path(Path::new(name), Path::new("/")));
     [Some(interpreter), found].into_iter().flatten().collect()
 }
 
-/// The text after `#!` in the first line, if the file begins with `#!`.
-fn first_line(script: &Path) -> Option<String> {
+/// Returns the rest of the first line, if the file starts with `#!`.
+fn read_shebang(script: &Path) -> Option<String> {
     let mut head = Vec::new();
     let script = script.is_file().then(|| File::open(script))?;
     script.ok()?.take(256).read_to_end(&mut head).ok()?;
@@ -69,15 +73,15 @@ fn first_line(script: &Path) -> Option<String> {
     String::from_utf8(line.to_vec()).ok()
 }
 
-/// Hash of the running executable.
-pub(super) fn hash_of_this_program() -> String {
-    std::env::current_exe().map_or_else(|_| String::new(), |path| hash(&path))
+/// Returns the hash of the running executable, or an empty string if it cannot be read.
+pub(super) fn current_exe_hash() -> String {
+    std::env::current_exe().map_or_else(|_| String::new(), |path| hash_file(&path))
 }
 
-/// Hash as `blake3:...`; empty if the file cannot be read.
-fn hash(path: &Path) -> String {
+/// Returns a file's hash as `blake3:<hex>`, or an empty string if the file cannot be read.
+fn hash_file(path: &Path) -> String {
     if !path.is_file() {
-        // A pipe or a device would never end.
+        // Reading a FIFO or a device might never finish.
         return String::new();
     }
     let read = || -> io::Result<String> {

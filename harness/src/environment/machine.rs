@@ -1,13 +1,13 @@
-//! Properties of the machine, and privileges of this process.
+//! Detects the host's kernel and CPU, and the privileges of this process.
 
 use std::fs;
 use std::path::Path;
 
 use nix::unistd::Uid;
-use results::document::Processor;
+use results::document::CpuInfo;
 
-/// Processor features by which libraries and runtimes select between versions of their code.
-const FEATURES: &[&str] = &[
+/// CPU features that libraries and runtimes use to select a code path.
+const CPU_FEATURES: &[&str] = &[
     "adx",
     "aes",
     "avx",
@@ -39,56 +39,60 @@ const FEATURES: &[&str] = &[
     "xsaveopt",
 ];
 
-/// Name and release of the kernel.
-pub(super) fn kernel() -> String {
-    let of = |name: &str| line_of(&format!("/proc/sys/kernel/{name}"));
-    match (of("ostype"), of("osrelease")) {
+/// Returns the kernel's name and release, or only the OS name if `/proc` is unavailable.
+pub(super) fn kernel_version() -> String {
+    let sysctl = |name: &str| read_trimmed(&format!("/proc/sys/kernel/{name}"));
+    match (sysctl("ostype"), sysctl("osrelease")) {
         (Some(name), Some(release)) => format!("{name} {release}"),
         _ => std::env::consts::OS.to_owned(),
     }
 }
 
-/// The first processor, as an example of all.
-pub(super) fn processor() -> Processor {
+/// Returns the model and features of the first CPU in `/proc/cpuinfo`.
+pub(super) fn cpu_info() -> CpuInfo {
     let text = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let field = |name: &str| value_of(&text, name);
+    let field = |name: &str| find_field(&text, name);
     let flags = field("flags").or(field("Features")).unwrap_or_default();
     let has = |feature: &&&str| flags.split(' ').any(|flag| flag == **feature);
-    Processor {
+    CpuInfo {
         model: field("model name")
             .unwrap_or(std::env::consts::ARCH)
             .to_owned(),
-        features: FEATURES.iter().filter(has).map(|&f| f.to_owned()).collect(),
+        features: CPU_FEATURES
+            .iter()
+            .filter(has)
+            .map(|&f| f.to_owned())
+            .collect(),
     }
 }
 
-/// What decides whether system calls are allowed: user, privileges, filters, and container.
-pub(super) fn rights() -> Vec<String> {
+/// Describes the settings that restrict system calls: user, capabilities, seccomp and container.
+pub(super) fn privileges() -> Vec<String> {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let field = |name: &str| value_of(&status, name).unwrap_or_default().to_owned();
+    let field = |name: &str| find_field(&status, name).unwrap_or_default().to_owned();
     let user = if Uid::effective().is_root() {
         "root"
     } else {
         "unprivileged user"
     };
-    let mut rights = vec![user.to_owned()];
+    let mut privileges = vec![user.to_owned()];
     if let Some(bits) = Some(field("CapEff")).filter(|bits| !bits.is_empty()) {
-        rights.push(format!("capabilities {bits}"));
+        privileges.push(format!("capabilities {bits}"));
     }
     if field("NoNewPrivs") == "1" {
-        rights.push("no new privileges".to_owned());
+        privileges.push("no new privileges".to_owned());
     }
     if !matches!(field("Seccomp").as_str(), "" | "0") {
-        rights.push("under a seccomp filter".to_owned());
+        privileges.push("under a seccomp filter".to_owned());
     }
-    if let Some(container) = container() {
-        rights.push(format!("in {container}"));
+    if let Some(container) = detect_container() {
+        privileges.push(format!("in {container}"));
     }
-    rights
+    privileges
 }
 
-/// The container in which this process seems to run.
-fn container() -> Option<&'static str> {
+/// Guesses the kind of container that this process runs in, if any.
+fn detect_container() -> Option<&'static str> {
     if Path::new("/.dockerenv").exists() {
         return Some("a Docker container");
     }
@@ -98,16 +102,16 @@ fn container() -> Option<&'static str> {
     std::env::var_os("KUBERNETES_SERVICE_HOST").map(|_| "a Kubernetes pod")
 }
 
-/// The value in a line `name: value`.
-fn value_of<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    let of_line = |line: &'a str| {
+/// Returns the value from the first line of the form `name: value`.
+fn find_field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    let parse_line = |line: &'a str| {
         let (key, value) = line.split_once(':')?;
         (key.trim() == name).then(|| value.trim())
     };
-    text.lines().find_map(of_line)
+    text.lines().find_map(parse_line)
 }
 
-fn line_of(path: &str) -> Option<String> {
+fn read_trimmed(path: &str) -> Option<String> {
     let text = fs::read_to_string(path).ok()?;
     Some(text.trim().to_owned())
 }

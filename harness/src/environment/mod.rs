@@ -1,6 +1,6 @@
-//! The fingerprint of a run: this program, the machine, and the files that nodes are started from.
+//! Captures the environment of a run: the harness version, the host, and the program's files.
 //!
-//! Unknown properties are left empty: an incomplete fingerprint is better than a refused run.
+//! Properties that cannot be determined are left empty, so that capturing never fails a run.
 
 mod files;
 mod machine;
@@ -8,31 +8,31 @@ mod machine;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use results::document::{EnvironmentDocument, Harness};
+use results::document::{BuildInfo, EnvironmentDocument};
 
 use crate::confine::recorded_environment;
 use crate::supervisor::Program;
 
-pub(crate) use files::interpreters_of;
+pub(crate) use files::shebang_interpreters;
 
-/// Properties that depend on how the nodes are run.
+/// The parts of the environment that depend on how the nodes are run.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeEnvironment<'a> {
-    /// Clock of the nodes: `real`, or the name and version of the virtual clock.
+    /// The nodes' clock: `real`, or the name and version of the virtual clock.
     pub time: &'a str,
-    /// Number of processors that the nodes see.
+    /// Number of CPUs that the nodes see.
     pub visible_cpus: u32,
     /// Environment variables of all nodes.
     pub variables: &'a BTreeMap<String, String>,
     /// Directory in which relative paths of the program are resolved.
     pub directory: &'a Path,
-    /// Directory of the nodes' directories, if it differs from run to run.
+    /// The parent of the nodes' working directories, if it differs from run to run.
     pub nodes_dir: Option<&'a Path>,
 }
 
-/// Fingerprint of a run in real time.
+/// Captures the environment of a run in real time.
 #[must_use]
-pub fn of_real_run(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
+pub fn capture_real_time(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
     let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let nodes = NodeEnvironment {
         time: "real",
@@ -41,53 +41,53 @@ pub fn of_real_run(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
         directory: &std::env::current_dir().unwrap_or_default(),
         nodes_dir: Some(nodes_dir),
     };
-    observe(program, nodes)
+    capture(program, nodes)
 }
 
-/// Name and version of the virtual clock. The version changes when the same seed and program no
-/// longer give the same bytes.
+/// Name and version of the virtual clock. Increase the version whenever the same seed and program
+/// would produce a different run.
 const VIRTUAL_CLOCK: &str = "vtime/3";
 
-/// Fingerprint of a run in virtual time. Nodes get a small environment, and directories with
-/// constant paths.
+/// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
+/// their paths are constant.
 #[must_use]
-pub fn of_virtual_run(program: &Program) -> EnvironmentDocument {
-    let here = std::env::current_dir().unwrap_or_default();
+pub fn capture_virtual_time(program: &Program) -> EnvironmentDocument {
+    let current_dir = std::env::current_dir().unwrap_or_default();
     let nodes = NodeEnvironment {
         time: VIRTUAL_CLOCK,
         visible_cpus: vtime::Settings::default().visible_cpus,
         variables: &recorded_environment(program),
-        directory: &here,
+        directory: &current_dir,
         nodes_dir: None,
     };
-    observe(program, nodes)
+    capture(program, nodes)
 }
 
-/// Fingerprint of a run of this program, here and now.
+/// Captures the environment in which `program` runs on this host, and hashes its files.
 #[must_use]
-pub fn observe(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocument {
+pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocument {
     EnvironmentDocument {
         schema: EnvironmentDocument::SCHEMA.to_owned(),
-        harness: Harness {
+        harness: BuildInfo {
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            hash: files::hash_of_this_program(),
+            hash: files::current_exe_hash(),
         },
         time: nodes.time.to_owned(),
-        kernel: machine::kernel(),
-        processor: machine::processor(),
+        kernel: machine::kernel_version(),
+        processor: machine::cpu_info(),
         visible_cpus: nodes.visible_cpus,
-        rights: machine::rights(),
+        rights: machine::privileges(),
         directory: nodes.directory.to_string_lossy().into_owned(),
-        program: files::files_of(&program.anchored(nodes.directory)),
-        seal: crate::replay::seal(program, nodes.variables),
+        program: files::program_files(&program.to_absolute(nodes.directory)),
+        seal: crate::replay::program_mac(program, nodes.variables),
         variables: nodes.variables.clone(),
         nodes_dir: nodes
             .nodes_dir
-            .map(|path| full(path).to_string_lossy().into_owned()),
+            .map(|path| to_absolute(path).to_string_lossy().into_owned()),
     }
 }
 
-fn full(path: &Path) -> PathBuf {
+fn to_absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
@@ -98,7 +98,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn a_script_is_known_with_its_interpreters_and_files() {
+    fn captures_script_interpreters_and_file_arguments() {
         let dir = tempfile::tempdir().expect("a directory");
         let script = dir.path().join("node.sh");
         std::fs::write(&script, "#!/usr/bin/env sh\necho\n").expect("written");
@@ -110,7 +110,7 @@ mod tests {
             args: vec!["-v".to_owned(), "config".to_owned()],
             ..Default::default()
         };
-        let seen = || {
+        let snapshot = || {
             let nodes = NodeEnvironment {
                 time: "real",
                 visible_cpus: 2,
@@ -118,9 +118,9 @@ mod tests {
                 directory: dir.path(),
                 nodes_dir: Some(dir.path()),
             };
-            observe(&program, nodes)
+            capture(&program, nodes)
         };
-        let before = seen();
+        let before = snapshot();
         let roles: Vec<FileRole> = before.program.iter().map(|f| f.role).collect();
         use FileRole::{Argument, Interpreter, Program as Itself};
         assert_eq!(roles, [Itself, Interpreter, Interpreter, Argument]);
@@ -128,10 +128,10 @@ mod tests {
         assert!(before.program[2].path.ends_with("/sh"));
         assert!(before.program.iter().all(|f| f.hash.starts_with("blake3:")));
         assert!(!before.kernel.is_empty() && !before.harness.hash.is_empty());
-        assert_eq!(before, seen());
+        assert_eq!(before, snapshot());
 
         std::fs::write(&script, "#!/usr/bin/env sh\necho 2\n").expect("written");
-        let changes = before.changes_to(&seen());
+        let changes = before.diff(&snapshot());
         assert_eq!(changes.len(), 1, "{changes:?}");
         assert!(
             changes[0].starts_with("the program changed: "),

@@ -1,9 +1,9 @@
-//! Grades a program by a whole suite: runs every item, and gives points for its result.
+//! Grades a program against a suite: runs every item and awards points for each result.
 //!
-//! The program is started once first (`start`); if it cannot take part, nothing else is run.
-//! Transcripts follow, two at a time, because they are quick and the most basic. Runs and clusters
-//! follow one by one, because they would take processor time from each other. `points` converts
-//! results to points and has no effects.
+//! A startup check (`start`) comes first, and nothing else runs if it fails. Transcripts follow,
+//! two at a time, because they are quick and the most basic. Runs and clusters then execute one at
+//! a time, so that they do not compete for CPU time. `points` converts results to points and has no
+//! side effects.
 
 mod partial;
 mod points;
@@ -28,107 +28,107 @@ use workloads::suite::{ClusterItem, Item, ItemKind, RunItem, Suite};
 use workloads::transcript::Case;
 
 use crate::cluster::{ClusterRequest, run_cluster};
-use crate::run::{Clock, Place, RunRequest, program_words, run};
-use crate::stop::{Cause, Stops};
+use crate::run::{ClockMode, RunLocation, RunRequest, program_argv, run};
+use crate::stop::{Cancellation, StopReason};
 use crate::supervisor::Program;
 use crate::transcript_run::run_transcript;
 pub use partial::{check_start, grade_item};
-pub use points::ungraded;
+pub use points::placeholder_grade;
 
-/// Length of a transcript for the time limits; its own timeout ends it earlier.
-const TRANSCRIPT_S: f64 = 60.0;
+/// Nominal duration of a transcript, used to compute its limits. Its own timeout is shorter.
+const TRANSCRIPT_DURATION_S: f64 = 60.0;
 
-/// What to grade, and how.
+/// The suite, program and settings for one grading.
 #[derive(Debug, Clone)]
 pub struct GradeRequest {
-    /// The suite.
+    /// The suite to grade against.
     pub suite: Suite,
     /// The program, for items that run one program.
     pub program: Option<Program>,
-    /// Whether it replaces the programs of clusters; the scenarios already include that.
-    pub replaces: bool,
-    /// Directory of the programs of clusters; `None` if all are replaced.
-    pub programs: Option<PathBuf>,
+    /// Whether `program` replaces the programs in clusters. `scenarios` already reflects this.
+    pub replaces_cluster_programs: bool,
+    /// The directory that contains the cluster programs, or `None` if all are replaced.
+    pub programs_dir: Option<PathBuf>,
     /// Scenarios of the clusters, by item id.
     pub scenarios: BTreeMap<String, Scenario>,
-    /// Gradings of the items that are suites or have programs of their own, by item id.
+    /// Requests for the items that are nested suites or have their own program, by item id.
     pub parts: BTreeMap<String, Self>,
     /// The seed of the first run of every item that does not list its own.
     pub seed: Seed,
-    /// Clock of the runs; transcripts use the real one.
-    pub clock: Clock,
-    /// Directory of all results, with a subdirectory for each item.
+    /// The clock for runs. Transcripts always use real time.
+    pub clock: ClockMode,
+    /// The output directory, which gets a subdirectory for each item.
     pub dir: PathBuf,
-    /// The command that repeats this grading.
+    /// The command line that reproduces this grading.
     pub replay: String,
-    /// Whether every run is repeated and compared (virtual time only).
+    /// Whether to repeat every run and verify that it is deterministic (virtual time only).
     pub verify: bool,
 }
 
-/// Receives the progress of a grading; the default methods do nothing.
-pub trait GradeWatcher {
-    /// An item begins. Two transcripts may run at once.
-    fn begins(&mut self, item: &Item) {
+/// Receives progress notifications during grading. The default methods do nothing.
+pub trait GradeObserver {
+    /// Called when an item starts. Two transcripts may run at once.
+    fn on_item_start(&mut self, item: &Item) {
         let _ = item;
     }
 
-    /// An event in a run of the item that began last.
-    fn event(&mut self, event: &Event) {
+    /// Called for each event in a run of the most recently started item.
+    fn on_event(&mut self, event: &Event) {
         let _ = event;
     }
 
-    /// An item has ended.
-    fn ends(&mut self, result: &ItemResult) {
+    /// Called with the result when an item finishes.
+    fn on_item_finish(&mut self, result: &ItemResult) {
         let _ = result;
     }
 }
 
-impl GradeWatcher for () {}
+impl GradeObserver for () {}
 
-/// The watcher of a suite in a suite, whose items are no results of the outer one.
-struct Nested<'a>(&'a mut dyn GradeWatcher);
+/// The observer for a nested suite. It forwards progress, but not the results of inner items.
+struct NestedObserver<'a>(&'a mut dyn GradeObserver);
 
-impl GradeWatcher for Nested<'_> {
-    fn begins(&mut self, item: &Item) {
-        self.0.begins(item);
+impl GradeObserver for NestedObserver<'_> {
+    fn on_item_start(&mut self, item: &Item) {
+        self.0.on_item_start(item);
     }
 
-    fn event(&mut self, event: &Event) {
-        self.0.event(event);
+    fn on_event(&mut self, event: &Event) {
+        self.0.on_event(event);
     }
 }
 
-/// Runs all items of a suite. A request to stop ends it early: the current run is judged by its
-/// recorded history, and items that were not run are unknown.
+/// Runs all items of a suite and returns the grade. If a stop is requested, the current run is
+/// checked on its partial history, and the remaining items are `unknown`.
 pub async fn grade(
     request: &GradeRequest,
-    watcher: &mut dyn GradeWatcher,
-    stop: &mut Stops,
+    observer: &mut dyn GradeObserver,
+    stop: &mut Cancellation,
 ) -> GradeDocument {
     let suite = &request.suite;
-    let mut grader = Grader::new(request, watcher, stop);
-    let start = grader.start().await;
+    let mut grader = Grader::new(request, observer, stop);
+    let start = grader.check_start().await;
     if start.is_none() && !grader.interrupted {
-        grader.transcripts().await;
-        grader.others().await;
+        grader.grade_transcripts().await;
+        grader.grade_remaining_items().await;
     }
     let interrupted = grader.interrupted;
     let results = suite.items.iter().zip(grader.results);
     let items = results.map(|(item, result)| match (result, &start) {
         (Some(result), _) => result,
-        (None, Some(start)) => points::without_start(item, start),
-        (None, None) => points::undecided(item, "not run".to_owned()),
+        (None, Some(start)) => points::start_failure_result(item, start),
+        (None, None) => points::unknown_result(item, "not run".to_owned()),
     });
     let items = items.collect();
     let dir = request
-        .programs
+        .programs_dir
         .as_ref()
         .map(|dir| dir.to_string_lossy().into_owned());
-    let words = request.program.as_ref().map(program_words);
+    let words = request.program.as_ref().map(program_argv);
     let bin = words.unwrap_or_else(|| dir.into_iter().collect());
     GradeDocument {
         replay: request.replay.clone(),
-        confinement: crate::confine::confinement(
+        confinement: crate::confine::current_confinement(
             suite
                 .items
                 .iter()
@@ -140,9 +140,9 @@ pub async fn grade(
     }
 }
 
-/// Exit code of a grading; without any item there is no verdict.
+/// Returns the exit code for a grade, or `Exit::NothingToRun` if the suite has no items.
 #[must_use]
-pub fn exit_of(document: &GradeDocument) -> Exit {
+pub fn exit_code(document: &GradeDocument) -> Exit {
     if document.items.is_empty() {
         Exit::NothingToRun
     } else {
@@ -150,9 +150,10 @@ pub fn exit_of(document: &GradeDocument) -> Exit {
     }
 }
 
-/// The most informative run: the failed start, the first run that is not valid, or the last one.
+/// Returns the run to show first: the failed startup check, else the first run that is not valid,
+/// else the last run.
 #[must_use]
-pub fn telling_run(document: &GradeDocument) -> Option<&VerdictDocument> {
+pub fn most_relevant_run(document: &GradeDocument) -> Option<&VerdictDocument> {
     let runs = || document.items.iter().flat_map(|item| &item.runs);
     let failed = runs().find(|run| run.verdict != Verdict::Valid);
     document
@@ -164,199 +165,208 @@ pub fn telling_run(document: &GradeDocument) -> Option<&VerdictDocument> {
 
 struct Grader<'a> {
     request: &'a GradeRequest,
-    watcher: &'a mut dyn GradeWatcher,
-    stop: &'a mut Stops,
+    observer: &'a mut dyn GradeObserver,
+    stop: &'a mut Cancellation,
     interrupted: bool,
-    /// The programs that a run has found in an endless loop.
-    looping: Vec<Program>,
-    /// In the order of the suite.
+    /// The programs that hit an infinite loop in an earlier run.
+    looping_programs: Vec<Program>,
+    /// The result of each finished item, in suite order.
     results: Vec<Option<ItemResult>>,
 }
 
 impl<'a> Grader<'a> {
     fn new(
         request: &'a GradeRequest,
-        watcher: &'a mut dyn GradeWatcher,
-        stop: &'a mut Stops,
+        observer: &'a mut dyn GradeObserver,
+        stop: &'a mut Cancellation,
     ) -> Self {
         Self {
             request,
-            watcher,
+            observer,
             stop,
             interrupted: false,
-            looping: Vec::new(),
+            looping_programs: Vec::new(),
             results: request.suite.items.iter().map(|_| None).collect(),
         }
     }
 
     /// Runs all transcripts, two at a time.
-    async fn transcripts(&mut self) {
+    async fn grade_transcripts(&mut self) {
         let request = self.request;
-        let cpu = self.stop.budget.cpu_limit(TRANSCRIPT_S);
+        let cpu = self.stop.limits.cpu_limit(TRANSCRIPT_DURATION_S);
         let items = request.suite.items.iter().enumerate();
         let cases: Vec<(usize, &Item, &Case)> = items
             .filter_map(|(i, item)| match &item.kind {
-                ItemKind::Transcript(case) if !item.is_part() => Some((i, item, &**case)),
+                ItemKind::Transcript(case) if !item.is_sub_suite() => Some((i, item, &**case)),
                 _ => None,
             })
             .collect();
         for pair in cases.chunks(2) {
             for (_, item, _) in pair {
-                self.watcher.begins(item);
+                self.observer.on_item_start(item);
             }
             let both = async {
                 match pair {
                     [(_, a, case_a), (_, b, case_b)] => {
                         let both = tokio::join!(
-                            transcript(request, a, case_a, cpu),
-                            transcript(request, b, case_b, cpu)
+                            grade_transcript(request, a, case_a, cpu),
+                            grade_transcript(request, b, case_b, cpu)
                         );
                         vec![both.0, both.1]
                     }
-                    [(_, a, case_a)] => vec![transcript(request, a, case_a, cpu).await],
+                    [(_, a, case_a)] => vec![grade_transcript(request, a, case_a, cpu).await],
                     _ => Vec::new(),
                 }
             };
-            self.stop.begin(TRANSCRIPT_S);
+            self.stop.start_run(TRANSCRIPT_DURATION_S);
             let done = tokio::select! {
                 done = both => done,
-                cause = self.stop.next() => match cause {
-                    Cause::Request(_) => {
+                cause = self.stop.cancelled() => match cause {
+                    StopReason::Interrupt(_) => {
                         self.interrupted = true;
                         return;
                     }
-                    Cause::Limit(limit) | Cause::Machine(limit) => {
+                    StopReason::Limit(limit) | StopReason::HostFailure(limit) => {
                         let limit = display_text(&limit).into_owned();
-                        let undecided = |item| points::undecided(item, limit.clone());
+                        let undecided = |item| points::unknown_result(item, limit.clone());
                         pair.iter().map(|(_, item, _)| undecided(item)).collect()
                     }
                 },
             };
             for ((i, ..), result) in pair.iter().zip(done) {
-                self.keep(*i, result);
+                self.record_result(*i, result);
             }
         }
     }
 
-    /// Runs all other items, one by one.
-    async fn others(&mut self) {
+    /// Runs all items except plain transcripts, one at a time.
+    async fn grade_remaining_items(&mut self) {
         for (i, item) in self.request.suite.items.iter().enumerate() {
             if self.interrupted {
                 return;
             }
             let result = match &item.kind {
-                _ if item.is_part() => self.part(item).await,
+                _ if item.is_sub_suite() => self.grade_part(item).await,
                 ItemKind::Transcript(_) | ItemKind::Suite(_) => continue,
-                ItemKind::Run(order) => {
-                    self.watcher.begins(item);
-                    self.runs(item, order).await
+                ItemKind::Run(run_item) => {
+                    self.observer.on_item_start(item);
+                    self.grade_runs(item, run_item).await
                 }
                 ItemKind::Cluster(cluster) => {
-                    self.watcher.begins(item);
-                    self.cluster(item, cluster).await
+                    self.observer.on_item_start(item);
+                    self.grade_cluster(item, cluster).await
                 }
             };
-            self.keep(i, result);
+            self.record_result(i, result);
         }
     }
 
-    /// Grades an item as a suite of its own.
-    async fn part(&mut self, item: &Item) -> ItemResult {
+    /// Grades an item that is a nested suite or has its own program.
+    async fn grade_part(&mut self, item: &Item) -> ItemResult {
         let Some(mut part) = self.request.parts.get(&item.id).cloned() else {
-            return points::undecided(item, "the suite was not loaded".to_owned());
+            return points::unknown_result(item, "the suite was not loaded".to_owned());
         };
         part.dir = self.request.dir.join(&item.id);
-        let document = Box::pin(grade(&part, &mut Nested(self.watcher), self.stop)).await;
+        let document = Box::pin(grade(&part, &mut NestedObserver(self.observer), self.stop)).await;
         self.interrupted = document.interrupted;
-        points::of_part(item, &document)
+        points::score_part(item, &document)
     }
 
     /// Runs an item with each of its seeds.
-    async fn runs(&mut self, item: &Item, order: &RunItem) -> ItemResult {
-        #[expect(clippy::disallowed_methods, reason = "how long it took is shown")]
-        let begun = Instant::now();
-        let seeds = order.seeds.from(self.request.seed);
+    async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
+        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
+        let start_time = Instant::now();
+        let seeds = run_item.seeds.expand(self.request.seed);
         let Some(program) = &self.request.program else {
-            return points::undecided(item, "no program given (use --bin)".to_owned());
+            return points::unknown_result(item, "no program given (use --bin)".to_owned());
         };
         let dir = self.request.dir.join(&item.id);
         let mut runs = Vec::new();
         for seed in &seeds {
-            let place = match seeds.len() {
+            let run_dir = match seeds.len() {
                 1 => dir.clone(),
                 _ => dir.join(seed.to_string()),
             };
             let request = RunRequest {
-                program: program.for_item(&item.id, &order.options.workload),
+                program: program.for_item(&item.id, &run_item.options.workload),
                 seed: *seed,
-                options: order.options.clone(),
-                place: Place::At(place),
+                options: run_item.options.clone(),
+                location: RunLocation::Exact(run_dir),
                 verify: self.request.verify,
                 clock: self.request.clock,
             };
-            let watcher = &mut *self.watcher;
-            self.stop.budget.has_looped = self.looping.contains(&request.program);
-            let done = run(&request, &mut |event| watcher.event(event), self.stop).await;
-            self.stop.budget.has_looped = false;
-            let loops = done.as_ref().is_ok_and(has_endless_loop);
-            self.interrupted = done.as_ref().is_ok_and(|document| document.interrupted);
-            runs.push(done.map_err(|error| error.to_string()));
-            self.looping.extend(loops.then_some(request.program));
-            // After an endless loop, further seeds cost seconds and the item has failed anyway.
-            if self.interrupted || loops {
+            let observer = &mut *self.observer;
+            self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
+            let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
+            self.stop.limits.has_looped = false;
+            let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
+            self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
+            runs.push(result.map_err(|error| error.to_string()));
+            self.looping_programs
+                .extend(has_looped.then_some(request.program));
+            // After an infinite loop the item has failed, and each further seed costs seconds.
+            if self.interrupted || has_looped {
                 break;
             }
         }
         ItemResult {
-            time_s: begun.elapsed().as_secs_f64(),
-            ..points::of_runs(item, order.expect, runs)
+            time_s: start_time.elapsed().as_secs_f64(),
+            ..points::score_runs(item, run_item.expect, runs)
         }
     }
 
     /// Runs a cluster of programs.
-    async fn cluster(&mut self, item: &Item, cluster: &ClusterItem) -> ItemResult {
-        #[expect(clippy::disallowed_methods, reason = "how long it took is shown")]
-        let begun = Instant::now();
+    async fn grade_cluster(&mut self, item: &Item, cluster: &ClusterItem) -> ItemResult {
+        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
+        let start_time = Instant::now();
         let request = self.request;
         let scenario = request.scenarios.get(&item.id);
         let Some(scenario) = scenario else {
-            return points::undecided(item, "the scenario was not loaded".to_owned());
+            return points::unknown_result(item, "the scenario was not loaded".to_owned());
         };
         let cluster = ClusterRequest {
             scenario,
             scenario_file: cluster.scenario.clone(),
-            dir: request.programs.clone(),
-            program: request.program.clone().filter(|_| request.replaces),
+            dir: request.programs_dir.clone(),
+            program: request
+                .program
+                .clone()
+                .filter(|_| request.replaces_cluster_programs),
             seed: request.seed,
-            place: Place::At(request.dir.join(&item.id)),
+            location: RunLocation::Exact(request.dir.join(&item.id)),
         };
-        let done = run_cluster(&cluster, self.stop).await;
-        self.interrupted = done.as_ref().is_ok_and(|document| document.interrupted);
+        let result = run_cluster(&cluster, self.stop).await;
+        self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
         ItemResult {
-            time_s: begun.elapsed().as_secs_f64(),
-            ..points::of_cluster(item, done.map_err(|error| error.to_string()))
+            time_s: start_time.elapsed().as_secs_f64(),
+            ..points::score_cluster(item, result.map_err(|error| error.to_string()))
         }
     }
 
-    fn keep(&mut self, index: usize, result: ItemResult) {
-        self.watcher.ends(&result);
+    fn record_result(&mut self, index: usize, result: ItemResult) {
+        self.observer.on_item_finish(&result);
         self.results[index] = Some(result);
     }
 }
 
-fn has_endless_loop(run: &VerdictDocument) -> bool {
+fn has_infinite_loop(run: &VerdictDocument) -> bool {
     let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
     anomalies.any(|anomaly| anomaly.kind == Problem::EndlessLoop.def().name)
 }
 
-/// Runs a transcript in a directory of its own.
-async fn transcript(request: &GradeRequest, item: &Item, case: &Case, cpu: Duration) -> ItemResult {
+/// Runs a transcript in the item's own directory and scores it.
+async fn grade_transcript(
+    request: &GradeRequest,
+    item: &Item,
+    case: &Case,
+    cpu: Duration,
+) -> ItemResult {
     let dir = request.dir.join(&item.id);
     let Some(program) = &request.program else {
-        return points::undecided(item, "no program given (use --bin)".to_owned());
+        return points::unknown_result(item, "no program given (use --bin)".to_owned());
     };
     let program = program.for_item(&item.id, &request.suite.name);
-    let done = run_transcript(case, &program, &dir, cpu).await;
-    let done = done.map_err(|error| format!("{}: {error}", dir.display()));
-    points::of_transcript(item, done)
+    let result = run_transcript(case, &program, &dir, cpu).await;
+    let result = result.map_err(|error| format!("{}: {error}", dir.display()));
+    points::score_transcript(item, result)
 }

@@ -4,69 +4,69 @@ use checker::Verdict;
 use results::VerdictDocument;
 use results::document::{GradeDocument, ItemResult, Mismatch, NodeReport};
 use workloads::suite::{Item, Suite};
-use workloads::transcript::{self, TranscriptResult, side_by_side};
+use workloads::transcript::{self, TranscriptResult, render_side_by_side};
 
-use crate::cluster::points_of;
-use crate::supervisor::LastWords;
-use crate::transcript_run::{Ending, TranscriptRun};
+use crate::cluster::cluster_score;
+use crate::supervisor::CrashInfo;
+use crate::transcript_run::{Termination, TranscriptRun};
 
-/// Width of details, in columns of a terminal.
-const COLUMNS: usize = 80;
-/// Checks common to all runs. A program that fails only these does not do its task at all.
-const GENERAL: &[&str] = &["protocol", "crash", "progress"];
+/// Width of the side-by-side diff, in terminal columns.
+const DIFF_COLUMNS: usize = 80;
+/// The checks that every workload has. Failing only these does not count as an expected failure.
+const GENERIC_CHECKS: &[&str] = &["protocol", "crash", "progress"];
 
-/// The row of a transcript.
-pub(super) fn of_transcript(item: &Item, done: Result<TranscriptRun, String>) -> ItemResult {
-    let run = match done {
+/// Scores a transcript item from its run, or from the error that prevented the run.
+pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, String>) -> ItemResult {
+    let run = match outcome {
         Ok(run) => run,
-        Err(error) => return undecided(item, format!("could not be run: {error}")),
+        Err(error) => return unknown_result(item, format!("could not be run: {error}")),
     };
-    if matches!(run.ending, Ending::NotStarted(_)) {
-        // Missing output is irrelevant then.
+    if matches!(run.termination, Termination::StartFailed(_)) {
+        // The program never started, so do not report its missing output.
         return ItemResult {
             cause: "start-failed".to_owned(),
             note: run.result.note,
-            ..row(item, Verdict::Invalid)
+            ..base_result(item, Verdict::Invalid)
         };
     }
     let failed = run.result.verdict != Verdict::Valid;
-    let crashed = matches!(run.ending, Ending::Exited(status) if status.is_bad());
-    let place = place_of(&run.stderr_tail).filter(|_| crashed);
+    let crashed = matches!(run.termination, Termination::Exited(status) if status.is_failure());
+    let location = crash_location(&run.stderr_tail).filter(|_| crashed);
     let result = run.result;
     ItemResult {
-        cause: match (failed, place) {
+        cause: match (failed, location) {
             (false, _) => String::new(),
-            (true, Some(place)) => place,
-            (true, None) => difference_in(&result),
+            (true, Some(location)) => location,
+            (true, None) => first_difference(&result),
         },
         weak: result.weak,
-        time_s: run.time.as_secs_f64(),
-        mismatches: result.missing.iter().map(mismatch).collect(),
+        time_s: run.elapsed.as_secs_f64(),
+        mismatches: result.missing.iter().map(convert_mismatch).collect(),
         details: match crashed && !result.missing.iter().any(|m| m.nearest.is_some()) {
-            // Output that is missing after a crash explains nothing.
+            // After a crash, a diff of only missing lines is not informative.
             true => Vec::new(),
-            false => side_by_side(&result, COLUMNS),
+            false => render_side_by_side(&result, DIFF_COLUMNS),
         },
         stderr_tail: if failed { run.stderr_tail } else { Vec::new() },
         note: result.note,
-        ..row(item, result.verdict)
+        ..base_result(item, result.verdict)
     }
 }
 
-/// Place of the error that ended the program. It identifies the cause, whatever the message.
-fn place_of(stderr_tail: &[String]) -> Option<String> {
-    LastWords::of(stderr_tail)?.place
+/// Returns the source location of a crash. It identifies the cause even if the message varies.
+fn crash_location(stderr_tail: &[String]) -> Option<String> {
+    CrashInfo::from_stderr(stderr_tail)?.location
 }
 
-/// The first difference, without its line number.
-fn difference_in(result: &TranscriptResult) -> String {
+/// Describes the first difference from the expected output, without its line number.
+fn first_difference(result: &TranscriptResult) -> String {
     let first = result.missing.iter().flat_map(|m| &m.differences).next();
     first.map_or_else(|| result.note.clone(), ToString::to_string)
 }
 
-/// Cause of a failed run: the place of an error that ended a node, or the kind of anomaly.
-fn cause_of(run: &VerdictDocument) -> String {
-    let Some(check) = VerdictDocument::at_fault(&run.checks) else {
+/// Returns the cause of a failed run: the source location of a crash, or the kind of anomaly.
+fn failure_cause(run: &VerdictDocument) -> String {
+    let Some(check) = VerdictDocument::primary_failure(&run.checks) else {
         return String::new();
     };
     let Some(anomaly) = check.anomalies.first() else {
@@ -78,12 +78,12 @@ fn cause_of(run: &VerdictDocument) -> String {
         .iter()
         .find(is_named)
         .filter(|_| check.name == "crash");
-    let place = crashed.and_then(|node| place_of(&node.stderr_tail));
-    place.unwrap_or_else(|| format!("{}: {}", run.workload, anomaly.kind))
+    let location = crashed.and_then(|node| crash_location(&node.stderr_tail));
+    location.unwrap_or_else(|| format!("{}: {}", run.workload, anomaly.kind))
 }
 
-fn mismatch(missing: &transcript::Mismatch) -> Mismatch {
-    let what: Vec<String> = missing
+fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {
+    let differences: Vec<String> = missing
         .differences
         .iter()
         .map(ToString::to_string)
@@ -91,57 +91,62 @@ fn mismatch(missing: &transcript::Mismatch) -> Mismatch {
     Mismatch {
         expected: missing.expected.clone(),
         actual: missing.nearest.as_ref().map(|near| near.text.clone()),
-        what: what.join("; "),
+        what: differences.join("; "),
     }
 }
 
-/// The row of an item with runs, all of which must end as expected.
-pub(super) fn of_runs(
+/// Scores a run item. It passes only if every run has the expected verdict.
+pub(super) fn score_runs(
     item: &Item,
     expect: Verdict,
     runs: Vec<Result<VerdictDocument, String>>,
 ) -> ItemResult {
-    let judged: Vec<(Verdict, String)> = runs.iter().map(|run| judge(run, expect)).collect();
-    let worst = judged.iter().max_by_key(|(verdict, _)| *verdict);
+    let outcomes: Vec<(Verdict, String)> = runs
+        .iter()
+        .map(|run| check_expectation(run, expect))
+        .collect();
+    let worst = outcomes.iter().max_by_key(|(verdict, _)| *verdict);
     let Some((verdict, _)) = worst else {
-        return undecided(item, "no runs were executed".to_owned());
+        return unknown_result(item, "no runs were executed".to_owned());
     };
-    let like_worst = judged.iter().zip(&runs).filter(|((v, _), _)| v == verdict);
-    let first = like_worst.min_by_key(|((_, note), _)| note.is_empty());
+    let worst_runs = outcomes
+        .iter()
+        .zip(&runs)
+        .filter(|((v, _), _)| v == verdict);
+    let first = worst_runs.min_by_key(|((_, note), _)| note.is_empty());
     let note = first.map_or("", |((_, note), _)| note).to_owned();
     let run = first.and_then(|(_, run)| run.as_ref().ok());
     let run = run.filter(|_| expect != Verdict::Invalid);
     ItemResult {
-        cause: run.map_or(String::new(), cause_of),
+        cause: run.map_or(String::new(), failure_cause),
         note,
         runs: runs.into_iter().filter_map(Result::ok).collect(),
-        ..row(item, *verdict)
+        ..base_result(item, *verdict)
     }
 }
 
-/// Whether a run ended as expected, with a note if there is anything to report.
-fn judge(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, String) {
+/// Compares a run with the expected verdict. Returns the item's verdict and a possibly empty note.
+fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, String) {
     let run = match run {
         Ok(run) => run,
         Err(error) => return (Verdict::Unknown, format!("could not be run: {error}")),
     };
     if expect != Verdict::Invalid {
         return match run.verdict {
-            Verdict::Valid => (Verdict::Valid, remarks(run)),
+            Verdict::Valid => (Verdict::Valid, valid_run_note(run)),
             other => (other, run.summary.clone()),
         };
     }
-    let by_its_task = run
-        .checks
-        .iter()
-        .any(|check| check.verdict == Verdict::Invalid && !GENERAL.contains(&check.name.as_str()));
+    let failed_workload_check = run.checks.iter().any(|check| {
+        check.verdict == Verdict::Invalid && !GENERIC_CHECKS.contains(&check.name.as_str())
+    });
     match run.verdict {
         Verdict::Valid => (
             Verdict::Invalid,
             "expected to fail, but passed every check".to_owned(),
         ),
         Verdict::Unknown => (Verdict::Unknown, run.summary.clone()),
-        Verdict::Invalid if by_its_task => (
+        Verdict::Invalid if failed_workload_check => (
             Verdict::Valid,
             format!("failed as expected: {}", run.summary),
         ),
@@ -153,7 +158,7 @@ fn judge(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, St
 }
 
 /// Returns the note of a valid run: its limits with the measured values, and its warnings.
-fn remarks(run: &VerdictDocument) -> String {
+fn valid_run_note(run: &VerdictDocument) -> String {
     let checks = run.checks.iter().filter(|check| {
         check.name == "limits" || check.figures.contains_key(workloads::MAELSTROM_PASSES)
     });
@@ -161,17 +166,17 @@ fn remarks(run: &VerdictDocument) -> String {
     summaries.join(" ")
 }
 
-/// The row of a cluster: the item's points, in proportion to the points of the passed checks.
-pub(super) fn of_cluster(item: &Item, run: Result<VerdictDocument, String>) -> ItemResult {
+/// Scores a cluster item in proportion to the points of the checks that passed.
+pub(super) fn score_cluster(item: &Item, run: Result<VerdictDocument, String>) -> ItemResult {
     let run = match run {
         Ok(run) => run,
-        Err(error) => return undecided(item, format!("could not be run: {error}")),
+        Err(error) => return unknown_result(item, format!("could not be run: {error}")),
     };
-    let (points, of) = points_of(&run);
-    let share = u64::from(item.points) * u64::from(points) / u64::from(of.max(1));
+    let (points, max_points) = cluster_score(&run);
+    let share = u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1));
     let is_valid = run.verdict == Verdict::Valid;
     let mut result = ItemResult {
-        points: match (is_valid, of) {
+        points: match (is_valid, max_points) {
             (true, 0) => item.points,
             _ => u32::try_from(share).unwrap_or(item.points),
         },
@@ -180,19 +185,19 @@ pub(super) fn of_cluster(item: &Item, run: Result<VerdictDocument, String>) -> I
         } else {
             run.summary.clone()
         },
-        cause: cause_of(&run),
-        ..row(item, run.verdict)
+        cause: failure_cause(&run),
+        ..base_result(item, run.verdict)
     };
     result.runs.push(run);
     result
 }
 
-/// The row of a suite in a suite: its share of the item's points, and the evidence of its first
+/// Scores a nested suite in proportion to its own points, and copies the evidence from its first
 /// failure.
-pub(super) fn of_part(item: &Item, grade: &GradeDocument) -> ItemResult {
+pub(super) fn score_part(item: &Item, grade: &GradeDocument) -> ItemResult {
     let share =
         u64::from(item.points) * u64::from(grade.points) / u64::from(grade.max_points.max(1));
-    let mut result = row(item, grade.verdict);
+    let mut result = base_result(item, grade.verdict);
     if let Some(failed) = grade
         .items
         .iter()
@@ -221,37 +226,43 @@ pub(super) fn of_part(item: &Item, grade: &GradeDocument) -> ItemResult {
     }
 }
 
-/// The row of an item that was not run because the program does not start.
-pub(super) fn without_start(item: &Item, start: &VerdictDocument) -> ItemResult {
+/// Returns the result of an item that was skipped because the startup check failed.
+pub(super) fn start_failure_result(item: &Item, start: &VerdictDocument) -> ItemResult {
     ItemResult {
         cause: start.cause().to_owned(),
         note: format!("not run: {}", start.summary),
-        ..row(item, Verdict::Invalid)
+        ..base_result(item, Verdict::Invalid)
     }
 }
 
-/// The row of an item without a result.
-pub(super) fn undecided(item: &Item, note: String) -> ItemResult {
+/// Returns an `unknown` result for an item that could not be run or checked.
+pub(super) fn unknown_result(item: &Item, note: String) -> ItemResult {
     ItemResult {
         note,
-        ..row(item, Verdict::Unknown)
+        ..base_result(item, Verdict::Unknown)
     }
 }
 
-fn row(item: &Item, verdict: Verdict) -> ItemResult {
+fn base_result(item: &Item, verdict: Verdict) -> ItemResult {
     ItemResult {
         visibility: item.visibility.clone(),
         ..ItemResult::new(&item.id, &item.title, verdict, item.points)
     }
 }
 
-/// The grade of a submission of which nothing was run.
+/// Returns the grade for a submission that was not run. Every item gets the same verdict, cause and
+/// note.
 #[must_use]
-pub fn ungraded(suite: &Suite, verdict: Verdict, cause: &str, note: &str) -> GradeDocument {
+pub fn placeholder_grade(
+    suite: &Suite,
+    verdict: Verdict,
+    cause: &str,
+    note: &str,
+) -> GradeDocument {
     let items = suite.items.iter().map(|item| ItemResult {
         cause: cause.to_owned(),
         note: note.to_owned(),
-        ..row(item, verdict)
+        ..base_result(item, verdict)
     });
     GradeDocument::new(&suite.name, &suite.title, &[], items.collect())
 }

@@ -1,5 +1,5 @@
-//! Starts the program once before all items: one that does not run, or does not answer `init`,
-//! would fail every item for the same reason.
+//! The startup check, which runs before all items. A program that cannot start or does not respond
+//! to `init` would fail every item for the same reason.
 
 use checker::Verdict;
 use results::VerdictDocument;
@@ -8,63 +8,67 @@ use serde_json::Value;
 use workloads::event::{NodeEvent, NodeEventKind, ProblemEvent};
 use workloads::problem::Problem;
 use workloads::suite::{Item, ItemKind};
-use workloads::{Event, RunOptions, Workload, workload_of};
+use workloads::{Event, RunOptions, Workload, resolve_workload};
 
 use super::Grader;
-use crate::run::{Place, RunRequest, run};
+use crate::run::{RunLocation, RunRequest, run};
 use crate::supervisor::Program;
 
-/// Name of the directory of this run.
-const START: &str = "start";
+/// Name of the run directory for the startup check.
+const START_DIR: &str = "start";
 
 impl Grader<'_> {
-    /// Starts one node and sends it `init`. Returns the run if the program cannot take part.
-    pub(super) async fn start(&mut self) -> Option<VerdictDocument> {
+    /// Starts one node and sends it `init`. Returns the run if its failure would fail every item.
+    pub(super) async fn check_start(&mut self) -> Option<VerdictDocument> {
         let items = &self.request.suite.items;
-        let has_others = |item: &Item| item.is_part() || matches!(item.kind, ItemKind::Cluster(_));
+        let uses_other_programs =
+            |item: &Item| item.is_sub_suite() || matches!(item.kind, ItemKind::Cluster(_));
         let program = self.request.program.as_ref();
-        let is_one = |program: &&Program| program.for_item("", "") == **program;
-        let program = program.filter(|one| is_one(one) && !items.iter().any(has_others))?;
-        let dir = self.request.dir.join(START);
-        // The `init` of a workload may have fields that the program cannot do without.
-        let of_run = items.iter().find_map(|item| match &item.kind {
+        let has_no_placeholders = |program: &&Program| program.for_item("", "") == **program;
+        let program = program.filter(|candidate| {
+            has_no_placeholders(candidate) && !items.iter().any(uses_other_programs)
+        })?;
+        let dir = self.request.dir.join(START_DIR);
+        // A workload may add fields to `init` that the program requires.
+        let first_run_options = items.iter().find_map(|item| match &item.kind {
             ItemKind::Run(run) => Some(&run.options),
             _ => None,
         });
-        let own = of_run.filter(|options| workload_of(options).is_ok_and(Workload::has_own_init));
+        let custom_init = first_run_options
+            .filter(|options| resolve_workload(options).is_ok_and(Workload::has_custom_init));
         let request = RunRequest {
             program: program.clone(),
             seed: self.request.seed,
             options: RunOptions {
-                workload: own.map_or("echo", |own| &own.workload).to_owned(),
-                workload_text: own.and_then(|own| own.workload_text.clone()),
+                workload: custom_init.map_or("echo", |own| &own.workload).to_owned(),
+                workload_text: custom_init.and_then(|own| own.workload_text.clone()),
                 node_count: 1,
                 rate: 0.0,
                 time_limit: 0.001,
                 recovery: 0.0,
                 ..RunOptions::default()
             },
-            place: Place::At(dir.clone()),
+            location: RunLocation::Exact(dir.clone()),
             verify: false,
             clock: self.request.clock,
         };
-        let (mut is_ready, mut is_there) = (false, true);
-        let mut watcher = |event: &Event| {
+        let (mut is_ready, mut was_spawned) = (false, true);
+        let mut on_event = |event: &Event| {
             let Event::Node(NodeEvent { kind, .. }) = event else {
                 return;
             };
             is_ready |= matches!(kind, NodeEventKind::Ready);
             if let NodeEventKind::Problem(ProblemEvent { problem, .. }) = kind {
-                is_there &= *problem != Problem::StartFailed;
+                was_spawned &= *problem != Problem::StartFailed;
             }
         };
-        // An error that keeps this run from starting also occurs in the items, which report it.
-        let document = run(&request, &mut watcher, self.stop).await.ok()?;
+        // Ignore an error here. The items hit the same error and report it.
+        let document = run(&request, &mut on_event, self.stop).await.ok()?;
         self.interrupted = document.interrupted;
         let all_send_init = items.iter().all(sends_init);
-        let can_take_part = is_ready || is_there && !all_send_init;
-        if can_take_part || document.verdict != Verdict::Invalid {
-            // The items show all of it better; if it cannot be removed, that is harmless.
+        let passed = is_ready || was_spawned && !all_send_init;
+        if passed || document.verdict != Verdict::Invalid {
+            // The items' own runs are more informative. A failed removal is harmless.
             let _ = remove_tree(&dir);
             return None;
         }
@@ -72,7 +76,7 @@ impl Grader<'_> {
     }
 }
 
-/// Whether an item begins with `init`, as every run does.
+/// Returns whether an item starts by sending `init`, as every run does.
 fn sends_init(item: &Item) -> bool {
     let is_init = |line: &String| {
         let message = serde_json::from_str::<Value>(line);

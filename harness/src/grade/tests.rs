@@ -1,13 +1,13 @@
-//! Rows of the grade table, and a small suite with a real program.
+//! Tests for item scoring, and for grading a small suite with a real program.
 
 use super::*;
 use checker::Verdict;
 use checker::run::CheckResult;
 use results::VerdictDocument;
-use results::document::{Evidence, Level, Stats, TimeMode};
+use results::document::{DeterminismLevel, Evidence, Stats, TimeMode};
 use tokio::sync::mpsc;
 
-use crate::stop::Budget;
+use crate::stop::RunLimits;
 
 fn document(check: &str, verdict: Verdict) -> VerdictDocument {
     VerdictDocument {
@@ -18,7 +18,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         bin: Vec::new(),
         seed: "0x1".to_owned(),
         time_mode: TimeMode::Real,
-        level: Level::Real,
+        level: DeterminismLevel::Real,
         confinement: Default::default(),
         level_why: vec!["real time was asked for".to_owned()],
         remarks: Vec::new(),
@@ -50,7 +50,7 @@ fn item() -> Item {
 }
 
 #[test]
-fn all_runs_must_end_as_expected() {
+fn all_runs_must_have_expected_verdict() {
     use Verdict::{Invalid, Unknown, Valid};
     let table = [
         (
@@ -74,14 +74,14 @@ fn all_runs_must_end_as_expected() {
         (Invalid, vec![("counter", Invalid)], Valid, 7),
         (Invalid, vec![("counter", Valid)], Invalid, 0),
         (Invalid, vec![("counter", Unknown)], Unknown, 0),
-        // A crash alone does not show the expected failure.
+        // A crash alone does not count as the expected failure.
         (Invalid, vec![("crash", Invalid)], Invalid, 0),
         (Valid, vec![], Unknown, 0),
     ];
     for (expect, runs, verdict, expected_points) in table {
         let runs: Vec<_> = runs.into_iter().map(|(c, v)| Ok(document(c, v))).collect();
         let count = runs.len();
-        let row = points::of_runs(&item(), expect, runs);
+        let row = points::score_runs(&item(), expect, runs);
         assert_eq!(
             (row.verdict, row.points),
             (verdict, expected_points),
@@ -92,16 +92,16 @@ fn all_runs_must_end_as_expected() {
 }
 
 #[test]
-fn a_fault_that_never_began_gives_no_points() {
+fn untriggered_fault_scores_no_points() {
     use Verdict::{Unknown, Valid};
     let points = |faults: &[CheckResult]| {
         let mut run = document("result", Valid);
         run.checks[0] = CheckResult::valid("result", "")
-            .with_figure("points", 2)
-            .with_figure("max_points", 2);
+            .with_stat("points", 2)
+            .with_stat("max_points", 2);
         run.verdict = if faults.is_empty() { Valid } else { Unknown };
         run.checks.extend_from_slice(faults);
-        points::of_cluster(&item(), Ok(run)).points
+        points::score_cluster(&item(), Ok(run)).points
     };
     assert_eq!(points(&[]), 7);
     let never = CheckResult::unknown("faults", "1 of 1 faults never began");
@@ -109,9 +109,9 @@ fn a_fault_that_never_began_gives_no_points() {
 }
 
 #[test]
-fn a_run_that_cannot_begin_decides_nothing() {
+fn run_error_gives_unknown_verdict() {
     let runs = vec![Err("no such workload".to_owned())];
-    let row = points::of_runs(&item(), Verdict::Valid, runs);
+    let row = points::score_runs(&item(), Verdict::Valid, runs);
     assert_eq!(row.verdict, Verdict::Unknown);
     assert_eq!(row.note, "could not be run: no such workload");
 }
@@ -149,7 +149,7 @@ kind = "cluster"
 scenario = "x.toml"
 "#;
 
-/// Answers init and echo, with or without an envelope.
+/// A node that responds to `init` and `echo`, with or without an envelope.
 const ECHO: &str = r#"#!/usr/bin/env python3
 import json, sys
 for line in sys.stdin:
@@ -163,32 +163,32 @@ for line in sys.stdin:
 "#;
 
 #[derive(Default)]
-struct RecordingWatcher {
-    begun: Vec<String>,
-    ended: Vec<String>,
+struct RecordingObserver {
+    started: Vec<String>,
+    finished: Vec<String>,
     events: usize,
 }
 
-impl GradeWatcher for RecordingWatcher {
-    fn begins(&mut self, item: &Item) {
-        self.begun.push(item.id.clone());
+impl GradeObserver for RecordingObserver {
+    fn on_item_start(&mut self, item: &Item) {
+        self.started.push(item.id.clone());
     }
 
-    fn event(&mut self, _: &Event) {
+    fn on_event(&mut self, _: &Event) {
         self.events += 1;
     }
 
-    fn ends(&mut self, result: &ItemResult) {
-        self.ended.push(result.id.clone());
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        self.finished.push(result.id.clone());
     }
 }
 
-/// Grades the small suite with a Python program; requests a stop before it begins if `stopped`.
-fn grade_small(stopped: bool) -> (GradeDocument, RecordingWatcher) {
+/// Grades `SUITE` with the `ECHO` program. If `stopped`, requests a stop before grading starts.
+fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
     let dir = tempfile::tempdir().unwrap();
-    let bin = crate::supervisor::tests::script(dir.path(), "node.py", ECHO);
+    let bin = crate::supervisor::tests::write_script(dir.path(), "node.py", ECHO);
     let request = GradeRequest {
-        clock: crate::run::Clock::Auto,
+        clock: crate::run::ClockMode::Auto,
         parts: BTreeMap::new(),
         suite: Suite::parse(SUITE, &workloads::workload_by_name).unwrap(),
         program: Some(Program {
@@ -196,8 +196,8 @@ fn grade_small(stopped: bool) -> (GradeDocument, RecordingWatcher) {
             args: Vec::new(),
             ..Default::default()
         }),
-        replaces: false,
-        programs: None,
+        replaces_cluster_programs: false,
+        programs_dir: None,
         scenarios: BTreeMap::new(),
         seed: Seed(1),
         dir: dir.path().join("grade"),
@@ -208,19 +208,19 @@ fn grade_small(stopped: bool) -> (GradeDocument, RecordingWatcher) {
         .enable_all()
         .build()
         .unwrap();
-    let mut watcher = RecordingWatcher::default();
+    let mut observer = RecordingObserver::default();
     let (stop, requests) = mpsc::channel(1);
-    let mut stops = Stops::new(requests, Budget::default());
+    let mut cancellation = Cancellation::new(requests, RunLimits::default());
     if stopped {
         stop.try_send("SIGINT".into()).unwrap();
     }
-    let document = runtime.block_on(grade(&request, &mut watcher, &mut stops));
-    (document, watcher)
+    let document = runtime.block_on(grade(&request, &mut observer, &mut cancellation));
+    (document, observer)
 }
 
 #[test]
-fn a_suite_becomes_a_table_with_points() {
-    let (document, watcher) = grade_small(false);
+fn grades_suite_with_points_per_item() {
+    let (document, observer) = grade_small_suite(false);
     let rows: Vec<(&str, Verdict, u32, u32)> = document
         .items
         .iter()
@@ -237,7 +237,7 @@ fn a_suite_becomes_a_table_with_points() {
         "{document:#?}"
     );
     assert_eq!((document.points, document.max_points), (4, 7));
-    assert_eq!(exit_of(&document), Exit::Invalid);
+    assert_eq!(exit_code(&document), Exit::Invalid);
     assert!(document.items[1].weak);
     let wrong = &document.items[2];
     assert_eq!(
@@ -250,17 +250,17 @@ fn a_suite_becomes_a_table_with_points() {
     );
     assert!(wrong.details[0].contains("expected line 1"));
     assert_eq!(document.items[3].note, "the scenario was not loaded");
-    assert_eq!(watcher.begun, ["right", "wrong", "run", "cluster"]);
-    assert_eq!(watcher.ended, watcher.begun);
-    assert!(watcher.events > 10);
+    assert_eq!(observer.started, ["right", "wrong", "run", "cluster"]);
+    assert_eq!(observer.finished, observer.started);
+    assert!(observer.events > 10);
 }
 
 #[test]
-fn a_grading_that_is_stopped_says_so() {
-    let (document, _) = grade_small(true);
+fn stopped_grading_is_marked_interrupted() {
+    let (document, _) = grade_small_suite(true);
     assert!(document.interrupted);
     let is_unknown = |item: &ItemResult| item.verdict == Verdict::Unknown;
     assert!(document.items.iter().all(is_unknown), "{document:#?}");
     assert_eq!((document.points, document.max_points), (0, 7));
-    assert_eq!(exit_of(&document), Exit::Unknown);
+    assert_eq!(exit_code(&document), Exit::Unknown);
 }

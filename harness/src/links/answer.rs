@@ -1,61 +1,67 @@
-//! Reads one HTTP response to its end.
+//! Reads one complete HTTP response.
 
-use super::http::{Conversation, Head, HttpMessage};
+use super::http::{ConnectionParser, HttpMessage, StartLine};
 
 /// Maximum number of headers.
 const MAX_HEADERS: usize = 100;
 
-/// Incremental reader of one response.
+/// An incremental parser for one HTTP/1 response. It skips interim (1xx) responses.
 #[derive(Debug)]
-pub struct AnswerReader {
-    conversation: Conversation,
+pub struct ResponseReader {
+    parser: ConnectionParser,
     bytes: Vec<u8>,
-    answer: Option<HttpMessage>,
+    response: Option<HttpMessage>,
 }
 
-impl Default for AnswerReader {
+impl Default for ResponseReader {
     fn default() -> Self {
         Self {
-            conversation: Conversation::with_whole_bodies(),
+            parser: ConnectionParser::with_whole_bodies(),
             bytes: Vec::new(),
-            answer: None,
+            response: None,
         }
     }
 }
 
-impl AnswerReader {
-    /// Takes the next bytes.
+impl ResponseReader {
+    /// Parses the next bytes from the server.
     pub fn feed(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
-        let answer = &mut self.answer;
-        self.conversation
-            .feed_server(bytes, &mut |message| keep(answer, message));
+        let response = &mut self.response;
+        self.parser.feed_server(bytes, &mut |message| {
+            store_final_response(response, message)
+        });
     }
 
-    /// The server closed the connection, which completes a response without a length.
-    pub fn end(&mut self) {
-        let answer = &mut self.answer;
-        self.conversation
-            .server_closed(&mut |message| keep(answer, message));
+    /// Signals that the server closed the connection, which completes a response without a length.
+    pub fn finish(&mut self) {
+        let response = &mut self.response;
+        self.parser
+            .on_server_eof(&mut |message| store_final_response(response, message));
     }
 
-    /// Status and body, once the response is complete.
+    /// Returns the status code and body, once the response is complete.
     #[must_use]
-    pub fn answer(&self) -> Option<(u16, &[u8])> {
-        let HttpMessage { head, body, .. } = self.answer.as_ref()?;
-        let Head::Response { status } = head else {
+    pub fn response(&self) -> Option<(u16, &[u8])> {
+        let HttpMessage {
+            start_line: head,
+            body,
+            ..
+        } = self.response.as_ref()?;
+        let StartLine::Response { status } = head else {
             return None;
         };
         Some((*status, body))
     }
 
-    /// All bytes received so far.
+    /// Returns all bytes received so far.
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// The headers of the response.
+    /// Returns the headers of the final response, or an empty list if they are incomplete or
+    /// invalid.
     #[must_use]
     pub fn headers(&self) -> Vec<(String, String)> {
         let mut rest = &self.bytes[..];
@@ -79,9 +85,9 @@ impl AnswerReader {
     }
 }
 
-fn keep(answer: &mut Option<HttpMessage>, message: HttpMessage) {
-    if let Head::Response { status: 200.. } = message.head {
-        answer.get_or_insert(message);
+fn store_final_response(response: &mut Option<HttpMessage>, message: HttpMessage) {
+    if let StartLine::Response { status: 200.. } = message.start_line {
+        response.get_or_insert(message);
     }
 }
 
@@ -90,24 +96,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_whole_at_its_end() {
+    fn response_is_complete_after_last_byte() {
         let text = "HTTP/1.1 100 Continue\r\nx: y\r\n\r\n\
                     HTTP/1.1 200 OK\r\nETag: \"7\"\r\ncontent-length: 2\r\n\r\nok";
-        let mut reader = AnswerReader::default();
+        let mut reader = ResponseReader::default();
         for byte in text.as_bytes() {
-            assert_eq!(reader.answer(), None);
+            assert_eq!(reader.response(), None);
             reader.feed(&[*byte]);
         }
-        assert_eq!(reader.answer(), Some((200, &b"ok"[..])));
+        assert_eq!(reader.response(), Some((200, &b"ok"[..])));
         assert_eq!(reader.headers()[0], ("ETag".to_owned(), "\"7\"".to_owned()));
     }
 
     #[test]
-    fn what_has_no_length_ends_with_the_connection() {
-        let mut reader = AnswerReader::default();
+    fn response_without_length_ends_at_close() {
+        let mut reader = ResponseReader::default();
         reader.feed(b"HTTP/1.0 200 OK\r\n\r\nall");
-        assert_eq!(reader.answer(), None);
-        reader.end();
-        assert_eq!(reader.answer(), Some((200, &b"all"[..])));
+        assert_eq!(reader.response(), None);
+        reader.finish();
+        assert_eq!(reader.response(), Some((200, &b"all"[..])));
     }
 }

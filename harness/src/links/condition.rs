@@ -1,15 +1,15 @@
-//! The flaws of a link at a moment.
+//! The faults that are currently active on a link.
 
 use std::time::Duration;
 
-use workloads::scenario::{LinkFlaw, Loss};
+use workloads::scenario::{FailureMode, LinkFault};
 
-/// The flaws that a link has now, each with the number of its fault.
+/// The active faults of a link, each with its fault number.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Condition {
-    flaws: Vec<(usize, LinkFlaw)>,
-    /// Number of kills of the programs at its ends.
-    kills: u64,
+pub struct LinkState {
+    faults: Vec<(usize, LinkFault)>,
+    /// Number of times that a program at either end has been killed.
+    kill_count: u64,
 }
 
 /// A fault that drops a connection.
@@ -17,90 +17,99 @@ pub struct Condition {
 pub(super) struct LossFault {
     /// Number of the fault.
     pub(super) number: usize,
-    /// How the connection ends.
-    pub(super) how: Loss,
+    /// The way the drop appears to the client: reset, close or no response.
+    pub(super) mode: FailureMode,
     /// Maximum number of connections that the fault drops, if limited.
     pub(super) max_count: Option<u64>,
 }
 
-impl Condition {
-    /// Adds a flaw of a fault.
-    pub fn begin(&mut self, fault: usize, flaw: LinkFlaw) {
-        self.flaws.push((fault, flaw));
+impl LinkState {
+    /// Activates `link_fault` under the fault number `fault`.
+    pub fn add_fault(&mut self, fault: usize, link_fault: LinkFault) {
+        self.faults.push((fault, link_fault));
     }
 
-    /// Removes the flaws of a healed fault.
-    pub fn end(&mut self, fault: usize) {
-        self.flaws.retain(|(number, _)| *number != fault);
+    /// Removes all entries with the fault number `fault`.
+    pub fn remove_fault(&mut self, fault: usize) {
+        self.faults.retain(|(number, _)| *number != fault);
     }
 
     /// Records that a program at one end was killed: open connections are lost with all bytes in
     /// flight.
-    pub fn die(&mut self) {
-        self.kills += 1;
+    pub fn record_kill(&mut self) {
+        self.kill_count += 1;
     }
 
-    /// Number of kills; a connection ends when it changes.
-    pub(super) fn kills(&self) -> u64 {
-        self.kills
+    /// Returns the number of kills at either end. Open connections are aborted when it changes.
+    pub(super) fn kill_count(&self) -> u64 {
+        self.kill_count
     }
 
-    fn flaws(&self) -> impl Iterator<Item = LinkFlaw> {
-        self.flaws.iter().map(|(_, flaw)| *flaw)
+    fn faults(&self) -> impl Iterator<Item = LinkFault> {
+        self.faults.iter().map(|(_, fault)| *fault)
     }
 
-    /// How the link is cut, if it is. Of several cuts a reset takes precedence over a close, and a
-    /// close over a black hole.
+    /// Returns the failure mode if the link is cut. With several cuts, a reset takes precedence
+    /// over a close, and a close over a black hole.
     #[must_use]
-    pub fn cut(&self) -> Option<Loss> {
-        let cuts = self.flaws().filter_map(|flaw| match flaw {
-            LinkFlaw::Cut { how } => Some(how),
+    pub fn cut_mode(&self) -> Option<FailureMode> {
+        let cuts = self.faults().filter_map(|fault| match fault {
+            LinkFault::Cut { how } => Some(how),
             _ => None,
         });
         cuts.max_by_key(|how| match how {
-            Loss::BlackHole => 0,
-            Loss::Close => 1,
-            Loss::Reset => 2,
+            FailureMode::BlackHole => 0,
+            FailureMode::Close => 1,
+            FailureMode::Reset => 2,
         })
     }
 
-    /// How open connections end, if the link ends them.
+    /// Returns the failure mode if a cut aborts open connections. A black hole only stalls them.
     #[must_use]
-    pub fn broken(&self) -> Option<Loss> {
-        self.cut().filter(|how| *how != Loss::BlackHole)
+    pub fn abort_mode(&self) -> Option<FailureMode> {
+        self.cut_mode().filter(|how| *how != FailureMode::BlackHole)
     }
 
-    /// The faults that drop a connection after `carried` bytes. `draw` is the connection's random
-    /// number in [0, 1). A fault with `after_bytes` of 0 applies before the first byte only.
-    pub(super) fn loss_faults(&self, draw: f64, carried: u64) -> impl Iterator<Item = LossFault> {
-        self.losses(draw)
+    /// Returns the faults that drop a connection after `delivered` bytes. `sample` is the
+    /// connection's random number in [0, 1). A fault with `after_bytes` of 0 only applies before
+    /// the first byte.
+    pub(super) fn loss_faults(
+        &self,
+        sample: f64,
+        delivered: u64,
+    ) -> impl Iterator<Item = LossFault> {
+        self.triggered_losses(sample)
             .filter(move |(after_bytes, _)| {
-                (*after_bytes == 0) == (carried == 0) && *after_bytes <= carried
+                (*after_bytes == 0) == (delivered == 0) && *after_bytes <= delivered
             })
             .map(|(_, fault)| fault)
     }
 
-    /// Number of bytes that a connection may carry before the next fault can drop it.
-    pub(super) fn room(&self, draw: f64, carried: u64) -> u64 {
-        let later = self.losses(draw);
-        let rooms = later.filter_map(|(after_bytes, _)| after_bytes.checked_sub(carried));
-        rooms.filter(|room| *room > 0).min().unwrap_or(u64::MAX)
+    /// Returns how many more bytes a connection may deliver before the next fault can drop it, or
+    /// `u64::MAX` if there is no such fault.
+    pub(super) fn bytes_until_loss(&self, sample: f64, delivered: u64) -> u64 {
+        let later = self.triggered_losses(sample);
+        let remaining = later.filter_map(|(after_bytes, _)| after_bytes.checked_sub(delivered));
+        remaining
+            .filter(|bytes| *bytes > 0)
+            .min()
+            .unwrap_or(u64::MAX)
     }
 
-    /// The faults that drop a connection with this draw, each after its number of bytes.
-    fn losses(&self, draw: f64) -> impl Iterator<Item = (u64, LossFault)> {
-        self.flaws
+    /// Returns the loss faults that `sample` triggers, each with its byte threshold.
+    fn triggered_losses(&self, sample: f64) -> impl Iterator<Item = (u64, LossFault)> {
+        self.faults
             .iter()
-            .filter_map(move |(number, flaw)| match *flaw {
-                LinkFlaw::Loss {
+            .filter_map(move |(number, link_fault)| match *link_fault {
+                LinkFault::Loss {
                     probability,
                     how,
                     after_bytes,
                     count,
-                } if draw < probability => {
+                } if sample < probability => {
                     let fault = LossFault {
                         number: *number,
-                        how,
+                        mode: how,
                         max_count: count,
                     };
                     Some((after_bytes, fault))
@@ -109,21 +118,21 @@ impl Condition {
             })
     }
 
-    /// Latency added to all bytes.
+    /// Returns the total latency of all active delay faults.
     #[must_use]
     pub fn latency(&self) -> Duration {
-        let delays = self.flaws().map(|flaw| match flaw {
-            LinkFlaw::Delay { latency_ms } => Duration::from_secs_f64(latency_ms / 1e3),
+        let delays = self.faults().map(|fault| match fault {
+            LinkFault::Delay { latency_ms } => Duration::from_secs_f64(latency_ms / 1e3),
             _ => Duration::ZERO,
         });
         delays.sum()
     }
 
-    /// Maximum rate in bytes per second, if limited.
+    /// Returns the lowest active bandwidth limit in bytes per second, if there is one.
     #[must_use]
     pub fn bytes_per_s(&self) -> Option<f64> {
-        let limits = self.flaws().filter_map(|flaw| match flaw {
-            LinkFlaw::Slow { bytes_per_s } => Some(bytes_per_s),
+        let limits = self.faults().filter_map(|fault| match fault {
+            LinkFault::Slow { bytes_per_s } => Some(bytes_per_s),
             _ => None,
         });
         limits.min_by(f64::total_cmp)
@@ -135,82 +144,100 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flaws_add_up_and_go_one_by_one() {
-        let mut link = Condition::default();
-        link.begin(1, LinkFlaw::Delay { latency_ms: 20.0 });
-        link.begin(2, LinkFlaw::Delay { latency_ms: 5.0 });
-        link.begin(3, LinkFlaw::Slow { bytes_per_s: 100.0 });
-        link.begin(4, LinkFlaw::Slow { bytes_per_s: 10.0 });
+    fn faults_combine_and_heal_independently() {
+        let mut link = LinkState::default();
+        link.add_fault(1, LinkFault::Delay { latency_ms: 20.0 });
+        link.add_fault(2, LinkFault::Delay { latency_ms: 5.0 });
+        link.add_fault(3, LinkFault::Slow { bytes_per_s: 100.0 });
+        link.add_fault(4, LinkFault::Slow { bytes_per_s: 10.0 });
         assert_eq!(link.latency(), Duration::from_millis(25));
         assert_eq!(link.bytes_per_s(), Some(10.0));
-        link.end(1);
-        link.end(4);
+        link.remove_fault(1);
+        link.remove_fault(4);
         assert_eq!(link.latency(), Duration::from_millis(5));
         assert_eq!(link.bytes_per_s(), Some(100.0));
-        assert_eq!((link.cut(), link.loss_faults(0.0, 0).next()), (None, None));
+        assert_eq!(
+            (link.cut_mode(), link.loss_faults(0.0, 0).next()),
+            (None, None)
+        );
     }
 
     #[test]
-    fn a_reset_is_seen_in_a_black_hole() {
-        let mut link = Condition::default();
-        link.begin(
+    fn reset_takes_precedence_over_black_hole() {
+        let mut link = LinkState::default();
+        link.add_fault(
             1,
-            LinkFlaw::Cut {
-                how: Loss::BlackHole,
+            LinkFault::Cut {
+                how: FailureMode::BlackHole,
             },
         );
-        assert_eq!(link.cut(), Some(Loss::BlackHole));
-        link.begin(2, LinkFlaw::Cut { how: Loss::Reset });
-        link.begin(
+        assert_eq!(link.cut_mode(), Some(FailureMode::BlackHole));
+        link.add_fault(
+            2,
+            LinkFault::Cut {
+                how: FailureMode::Reset,
+            },
+        );
+        link.add_fault(
             3,
-            LinkFlaw::Cut {
-                how: Loss::BlackHole,
+            LinkFault::Cut {
+                how: FailureMode::BlackHole,
             },
         );
-        assert_eq!(link.cut(), Some(Loss::Reset));
-        link.end(2);
-        assert_eq!((link.cut(), link.broken()), (Some(Loss::BlackHole), None));
-        link.begin(4, LinkFlaw::Cut { how: Loss::Close });
-        assert_eq!(link.broken(), Some(Loss::Close));
+        assert_eq!(link.cut_mode(), Some(FailureMode::Reset));
+        link.remove_fault(2);
+        assert_eq!(
+            (link.cut_mode(), link.abort_mode()),
+            (Some(FailureMode::BlackHole), None)
+        );
+        link.add_fault(
+            4,
+            LinkFault::Cut {
+                how: FailureMode::Close,
+            },
+        );
+        assert_eq!(link.abort_mode(), Some(FailureMode::Close));
     }
 
-    fn loss(probability: f64, after_bytes: u64, count: Option<u64>) -> LinkFlaw {
-        LinkFlaw::Loss {
+    fn loss(probability: f64, after_bytes: u64, count: Option<u64>) -> LinkFault {
+        LinkFault::Loss {
             probability,
-            how: Loss::Reset,
+            how: FailureMode::Reset,
             after_bytes,
             count,
         }
     }
 
     #[test]
-    fn connections_are_lost_by_their_draw() {
-        let mut link = Condition::default();
-        link.begin(1, loss(0.25, 0, None));
+    fn loss_depends_on_connection_sample() {
+        let mut link = LinkState::default();
+        link.add_fault(1, loss(0.25, 0, None));
         assert_eq!(link.loss_faults(0.2499, 0).count(), 1);
         assert_eq!(link.loss_faults(0.25, 0).count(), 0);
         assert_eq!(
             link.loss_faults(0.0, 1).count(),
             0,
-            "it was wanted before or never"
+            "a fault with `after_bytes` of 0 only applies before the first byte"
         );
     }
 
     #[test]
-    fn connections_are_lost_after_a_number_of_bytes() {
-        let mut link = Condition::default();
-        link.begin(1, loss(1.0, 100, None));
-        link.begin(2, loss(0.5, 30, Some(2)));
-        let faults = |draw, carried| {
-            let faults = link.loss_faults(draw, carried).map(|fault| fault.number);
+    fn loss_triggers_at_byte_threshold() {
+        let mut link = LinkState::default();
+        link.add_fault(1, loss(1.0, 100, None));
+        link.add_fault(2, loss(0.5, 30, Some(2)));
+        let faults = |sample, delivered| {
+            let faults = link
+                .loss_faults(sample, delivered)
+                .map(|fault| fault.number);
             faults.collect::<Vec<usize>>()
         };
         assert_eq!(faults(0.9, 99), [0; 0]);
         assert_eq!(faults(0.9, 100), [1]);
         assert_eq!(faults(0.1, 30), [2]);
         assert_eq!(faults(0.1, 200), [1, 2]);
-        let rooms = [0, 29, 30, 99, 100].map(|carried| link.room(0.1, carried));
-        assert_eq!(rooms, [30, 1, 70, 1, u64::MAX]);
-        assert_eq!(link.room(0.9, 0), 100);
+        let remaining = [0, 29, 30, 99, 100].map(|delivered| link.bytes_until_loss(0.1, delivered));
+        assert_eq!(remaining, [30, 1, 70, 1, u64::MAX]);
+        assert_eq!(link.bytes_until_loss(0.9, 0), 100);
     }
 }

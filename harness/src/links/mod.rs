@@ -1,16 +1,19 @@
-//! Links between programs that talk over TCP: each is a proxy with a port of its own.
+//! Fault injection for programs that communicate over TCP. Each link is a proxy with its own port.
 //!
 //! ```text
 //! peer0 ──► 127.0.0.1:PEER_PEER1_PORT ─ Link peer0 ► peer1 ─► 127.0.0.1:PORT of peer1
 //! ```
 //!
-//! - `condition`: the flaws of a link at a moment; `fate`: which connections they drop.
-//! - `pace`: when bytes arrive.
-//! - `http`: parses requests and responses in transit; `answer`: one response, read to its end.
-//! - `carry`: one connection; `report`: its events.
-//! - `proxy`: the port, and all connections of a link.
+//! - `condition`: the faults that are currently active on a link.
+//! - `loss`: decides which connections are dropped.
+//! - `delay_queue`: applies latency and bandwidth limits.
+//! - `http`: parses requests and responses in transit.
+//! - `response`: reads one complete response.
+//! - `relay`: forwards the bytes of one connection.
+//! - `report`: sends the events of one connection.
+//! - `proxy`: listens on the port and accepts connections.
 //!
-//! Only `carry` and `proxy` do I/O. A link listens on the loopback address only.
+//! Only `relay` and `proxy` do I/O. A link listens on the loopback address only.
 
 mod answer;
 mod carry;
@@ -25,22 +28,22 @@ mod tests;
 
 use std::time::Duration;
 
-pub use answer::AnswerReader;
-pub use condition::Condition;
-pub use http::{Head, HttpMessage};
-pub use proxy::{Link, LinkSetup};
-use workloads::scenario::Loss;
+pub use answer::ResponseReader;
+pub use condition::LinkState;
+pub use http::{HttpMessage, StartLine};
+pub use proxy::{Link, LinkConfig};
+use workloads::scenario::FailureMode;
 
 /// An event on a link.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LinkEvent {
-    /// Number of the link, as given when it was opened.
+    /// The link's number, as given when it was opened.
     pub link: usize,
-    /// Number of its connection, from 0.
+    /// The connection's index on this link, starting at 0.
     pub connection: u64,
-    /// Time since `LinkSetup::begun`.
+    /// Time since `LinkConfig::start_time`.
     pub time: Duration,
-    /// What happened.
+    /// The kind of event, with its data.
     pub kind: LinkEventKind,
 }
 
@@ -49,15 +52,15 @@ pub struct LinkEvent {
 pub enum LinkEventKind {
     /// A connection was opened.
     Opened,
-    /// A request or a response was sent: its side, and its number on that side.
+    /// An HTTP message was sent. Holds the sender, the sender's sequence number, and the message.
     Sent(Side, u64, HttpMessage),
-    /// That message arrived.
-    Arrived(Side, u64),
+    /// The message with this sender and sequence number was delivered.
+    Delivered(Side, u64),
     /// The connection ended.
     Closed {
-        /// Why it ended early; `None` if both sides closed it.
-        why: Option<Broken>,
-        /// Number of bytes that arrived from the client and from the server.
+        /// The reason if it was aborted, or `None` if both sides closed it normally.
+        reason: Option<AbortReason>,
+        /// Number of bytes delivered from the client and from the server.
         bytes: [u64; 2],
     },
 }
@@ -66,18 +69,18 @@ pub enum LinkEventKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Side {
     /// The client, which opened the connection.
-    Asks,
+    Client,
     /// The server.
-    Answers,
+    Server,
 }
 
-/// Why a connection ended early.
+/// The reason why a connection was aborted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Broken {
+pub enum AbortReason {
     /// The link was cut, or dropped the connection.
-    Fault(Loss),
+    Fault(FailureMode),
     /// The target port refused the connection.
     Refused,
-    /// One side broke the connection, or its program was killed.
-    ByPeer,
+    /// One side reset the connection, or its program was killed.
+    PeerReset,
 }

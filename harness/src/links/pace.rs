@@ -1,4 +1,4 @@
-//! Bytes in flight, with their times of arrival.
+//! A queue that applies latency and a bandwidth limit to a byte stream.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,20 +8,20 @@ use bytes::Bytes;
 /// Number of bytes in flight in one direction at which the link stops reading.
 const MAX_BYTES_IN_FLIGHT: usize = 256 * 1024;
 
-/// Bytes in flight in one direction of a connection. Times are relative to any fixed moment.
+/// The bytes in flight in one direction of a connection. Times are relative to an arbitrary epoch.
 #[derive(Debug, Default)]
 pub(super) struct DelayQueue {
     chunks: VecDeque<(Duration, Bytes)>,
     bytes: usize,
-    /// When the last byte pushed leaves.
-    left_at: Duration,
-    /// When the last byte pushed arrives. Later bytes never overtake earlier ones.
+    /// The time at which the last queued byte has been transmitted.
+    departs_at: Duration,
+    /// The arrival time of the last queued byte. Later bytes never overtake earlier ones.
     arrives_at: Duration,
 }
 
 impl DelayQueue {
-    /// Whether more bytes may be pushed.
-    pub(super) fn has_room(&self) -> bool {
+    /// Returns whether the queue is below its size limit.
+    pub(super) fn has_capacity(&self) -> bool {
         self.bytes < MAX_BYTES_IN_FLIGHT
     }
 
@@ -29,7 +29,8 @@ impl DelayQueue {
         self.chunks.is_empty()
     }
 
-    /// Queues bytes: they leave one after another at the given rate, and arrive after the latency.
+    /// Queues a chunk. Chunks are transmitted in order at `bytes_per_s`, and arrive `latency`
+    /// later.
     pub(super) fn push(
         &mut self,
         now: Duration,
@@ -37,22 +38,22 @@ impl DelayQueue {
         bytes_per_s: Option<f64>,
         chunk: Bytes,
     ) {
-        let begins = now.max(self.left_at);
-        let takes = bytes_per_s.map(|rate| chunk.len() as f64 / rate);
-        self.left_at = begins + Duration::from_secs_f64(takes.unwrap_or(0.0));
-        self.arrives_at = self.arrives_at.max(self.left_at + latency);
+        let starts_at = now.max(self.departs_at);
+        let transmit_s = bytes_per_s.map(|rate| chunk.len() as f64 / rate);
+        self.departs_at = starts_at + Duration::from_secs_f64(transmit_s.unwrap_or(0.0));
+        self.arrives_at = self.arrives_at.max(self.departs_at + latency);
         self.bytes += chunk.len();
         self.chunks.push_back((self.arrives_at, chunk));
     }
 
-    /// When the next bytes arrive.
-    pub(super) fn due(&self) -> Option<Duration> {
+    /// Returns the arrival time of the next chunk.
+    pub(super) fn next_arrival(&self) -> Option<Duration> {
         self.chunks.front().map(|(due, _)| *due)
     }
 
-    /// The next chunk that has arrived.
-    pub(super) fn pop(&mut self, now: Duration) -> Option<Bytes> {
-        let is_due = self.due().is_some_and(|due| due <= now);
+    /// Removes and returns the next chunk, if it is due at `now`.
+    pub(super) fn pop_due(&mut self, now: Duration) -> Option<Bytes> {
+        let is_due = self.next_arrival().is_some_and(|due| due <= now);
         let (_, chunk) = self.chunks.pop_front_if(|_| is_due)?;
         self.bytes -= chunk.len();
         Some(chunk)
@@ -66,20 +67,20 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn bytes_arrive_in_order_after_their_latency() {
+    fn bytes_arrive_in_order_after_latency() {
         let mut queue = DelayQueue::default();
         queue.push(10 * MS, 5 * MS, None, Bytes::from_static(b"a"));
         // After the latency drops, no byte overtakes another.
         queue.push(11 * MS, MS, None, Bytes::from_static(b"b"));
-        assert_eq!(queue.due(), Some(15 * MS));
-        assert_eq!(queue.pop(14 * MS), None);
-        assert_eq!(queue.pop(15 * MS).as_deref(), Some(&b"a"[..]));
-        assert_eq!(queue.pop(15 * MS).as_deref(), Some(&b"b"[..]));
+        assert_eq!(queue.next_arrival(), Some(15 * MS));
+        assert_eq!(queue.pop_due(14 * MS), None);
+        assert_eq!(queue.pop_due(15 * MS).as_deref(), Some(&b"a"[..]));
+        assert_eq!(queue.pop_due(15 * MS).as_deref(), Some(&b"b"[..]));
         assert!(queue.is_empty());
     }
 
     #[test]
-    fn a_slow_link_sends_one_byte_after_the_other() {
+    fn rate_limit_serializes_chunks() {
         let mut queue = DelayQueue::default();
         for _ in 0..3 {
             queue.push(
@@ -90,19 +91,19 @@ mod tests {
             );
         }
         let mut due = Vec::new();
-        while let Some(at) = queue.due() {
+        while let Some(at) = queue.next_arrival() {
             due.push(at.as_millis());
-            queue.pop(at);
+            queue.pop_due(at);
         }
         assert_eq!(due, [12, 22, 32]);
     }
 
     #[test]
-    fn the_number_of_bytes_in_flight_is_limited() {
+    fn limits_bytes_in_flight() {
         let mut queue = DelayQueue::default();
         queue.push(MS, MS, None, Bytes::from(vec![0; MAX_BYTES_IN_FLIGHT]));
-        assert!(!queue.has_room());
-        queue.pop(2 * MS);
-        assert!(queue.has_room());
+        assert!(!queue.has_capacity());
+        queue.pop_due(2 * MS);
+        assert!(queue.has_capacity());
     }
 }

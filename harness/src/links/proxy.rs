@@ -1,4 +1,4 @@
-//! The TCP proxy: a port that forwards to another one.
+//! The TCP proxy that implements a link. It listens on one port and forwards to another.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -10,94 +10,100 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
-use workloads::random::Stream;
-use workloads::scenario::Loss;
+use workloads::random::RandomStream;
+use workloads::scenario::FailureMode;
 
-use super::carry::carry;
-use super::condition::Condition;
+use super::carry::relay;
+use super::condition::LinkState;
 use super::fate::LossPolicy;
 use super::report::Reporter;
-use super::{Broken, LinkEvent, LinkEventKind};
+use super::{AbortReason, LinkEvent, LinkEventKind};
 
 /// A link between two programs. Dropping it closes its port and all its connections.
 #[derive(Debug)]
 pub struct Link {
     port: u16,
-    condition: watch::Sender<Condition>,
-    carried: Arc<AtomicU64>,
-    listening: JoinHandle<()>,
+    condition: watch::Sender<LinkState>,
+    delivered_bytes: Arc<AtomicU64>,
+    accept_task: JoinHandle<()>,
 }
 
-/// Target and settings of a link.
+/// The target and settings of a link.
 #[derive(Debug)]
-pub struct LinkSetup {
-    /// Number of the link in its events.
+pub struct LinkConfig {
+    /// The number that identifies the link in its events.
     pub number: usize,
-    /// The port that it forwards to.
+    /// The loopback port to forward connections to.
     pub target: u16,
-    /// Its initial condition.
-    pub condition: Condition,
-    /// Random numbers that decide which connections are lost.
-    pub stream: Stream,
-    /// Origin of the times in events.
-    pub begun: Instant,
-    /// Receives all events.
+    /// The faults that are active when the link opens.
+    pub condition: LinkState,
+    /// The random stream that decides which connections are dropped.
+    pub stream: RandomStream,
+    /// The instant from which event times are measured.
+    pub start_time: Instant,
+    /// The channel to which the link sends its events.
     pub events: mpsc::UnboundedSender<LinkEvent>,
 }
 
 impl Link {
-    /// Opens a link on a free port of the loopback address. Call it inside the runtime.
+    /// Opens a link on a free loopback port. Must be called within a Tokio runtime.
     ///
     /// # Errors
-    /// If no port is free.
-    pub async fn open(setup: LinkSetup) -> io::Result<Self> {
+    ///
+    /// Fails if no port can be bound.
+    pub async fn open(config: LinkConfig) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let port = listener.local_addr()?.port();
-        let condition = watch::channel(setup.condition.clone()).0;
-        let carried = Arc::default();
+        let condition = watch::channel(config.condition.clone()).0;
+        let delivered_bytes = Arc::default();
         let changes = condition.subscribe();
-        let listening = tokio::spawn(listen(listener, setup, changes, Arc::clone(&carried)));
+        let accept_task = tokio::spawn(accept_loop(
+            listener,
+            config,
+            changes,
+            Arc::clone(&delivered_bytes),
+        ));
         Ok(Self {
             port,
             condition,
-            carried,
-            listening,
+            delivered_bytes,
+            accept_task,
         })
     }
 
-    /// The port that the link listens on.
+    /// Returns the port that the link listens on.
     #[must_use]
     pub fn port(&self) -> u16 {
         self.port
     }
 
-    /// Number of bytes that have arrived over it, in both directions.
+    /// Returns the total number of bytes delivered in both directions.
     #[must_use]
-    pub fn carried_bytes(&self) -> u64 {
-        self.carried.load(Ordering::Relaxed)
+    pub fn delivered_bytes(&self) -> u64 {
+        self.delivered_bytes.load(Ordering::Relaxed)
     }
 
-    /// Changes its condition, which affects open connections at once.
-    pub fn change(&self, change: impl FnOnce(&mut Condition)) {
+    /// Modifies the link's active faults. The change affects open connections immediately.
+    pub fn update(&self, change: impl FnOnce(&mut LinkState)) {
         self.condition.send_modify(change);
     }
 }
 
 impl Drop for Link {
     fn drop(&mut self) {
-        self.listening.abort();
+        self.accept_task.abort();
     }
 }
 
-async fn listen(
+async fn accept_loop(
     listener: TcpListener,
-    setup: LinkSetup,
-    condition: watch::Receiver<Condition>,
-    carried: Arc<AtomicU64>,
+    config: LinkConfig,
+    condition: watch::Receiver<LinkState>,
+    delivered_bytes: Arc<AtomicU64>,
 ) {
-    let mut stream = setup.stream;
+    let mut stream = config.stream;
     let loss_policy = LossPolicy::default();
-    // They are dropped with this task.
+    // Aborting this task drops the set, which aborts all connection tasks.
     let mut connections = JoinSet::new();
     for number in 0.. {
         let accepted = loop {
@@ -108,16 +114,16 @@ async fn listen(
         };
         let Ok((client, _)) = accepted else { return };
         let reporter = Reporter {
-            link: setup.number,
+            link: config.number,
             connection: number,
-            begun: setup.begun,
-            events: setup.events.clone(),
-            carried: Arc::clone(&carried),
+            start_time: config.start_time,
+            events: config.events.clone(),
+            delivered_bytes: Arc::clone(&delivered_bytes),
         };
-        let loss_policy = loss_policy.with_draw(stream.unit());
-        connections.spawn(connection(
+        let loss_policy = loss_policy.with_sample(stream.next_f64());
+        connections.spawn(handle_connection(
             client,
-            setup.target,
+            config.target,
             condition.clone(),
             reporter,
             loss_policy,
@@ -125,69 +131,69 @@ async fn listen(
     }
 }
 
-async fn connection(
+async fn handle_connection(
     mut client: TcpStream,
     target: u16,
-    condition: watch::Receiver<Condition>,
+    condition: watch::Receiver<LinkState>,
     reporter: Reporter,
     loss_policy: LossPolicy,
 ) {
     reporter.report(reporter.now(), LinkEventKind::Opened);
-    let (why, bytes) = forward(&mut client, target, condition, &reporter, &loss_policy).await;
-    match why {
+    let (reason, bytes) = forward(&mut client, target, condition, &reporter, &loss_policy).await;
+    match reason {
         None => {}
-        Some(Broken::Fault(Loss::Close)) => {
+        Some(AbortReason::Fault(FailureMode::Close)) => {
             let _ = client.shutdown().await;
         }
-        // A reader must see an error, not a regular end.
+        // Zero linger sends RST, so that the client sees an error instead of EOF.
         Some(_) => {
             let _ = client.set_zero_linger();
         }
     }
     drop(client);
-    reporter.report(reporter.now(), LinkEventKind::Closed { why, bytes });
+    reporter.report(reporter.now(), LinkEventKind::Closed { reason, bytes });
 }
 
 async fn forward(
     client: &mut TcpStream,
     target: u16,
-    mut condition: watch::Receiver<Condition>,
+    mut condition: watch::Receiver<LinkState>,
     reporter: &Reporter,
     loss_policy: &LossPolicy,
-) -> (Option<Broken>, [u64; 2]) {
-    let nothing = [0, 0];
-    let lost = loss_policy.decide(&condition.borrow(), 0);
+) -> (Option<AbortReason>, [u64; 2]) {
+    let no_bytes = [0, 0];
+    let lost = loss_policy.try_drop(&condition.borrow(), 0);
     if let Some(how) = lost {
-        if how == Loss::BlackHole {
+        if how == FailureMode::BlackHole {
             discard_input(client).await;
         }
-        return (Some(Broken::Fault(how)), nothing);
+        return (Some(AbortReason::Fault(how)), no_bytes);
     }
-    let may_connect = |condition: &Condition| condition.cut() != Some(Loss::BlackHole);
-    let broken = match condition.wait_for(may_connect).await {
-        Ok(now) => now.broken(),
+    let may_connect = |condition: &LinkState| condition.cut_mode() != Some(FailureMode::BlackHole);
+    let abort_mode = match condition.wait_for(may_connect).await {
+        Ok(now) => now.abort_mode(),
         // The sender was dropped: the link is being closed.
-        Err(_) => Some(Loss::Reset),
+        Err(_) => Some(FailureMode::Reset),
     };
-    if let Some(how) = broken {
-        return (Some(Broken::Fault(how)), nothing);
+    if let Some(how) = abort_mode {
+        return (Some(AbortReason::Fault(how)), no_bytes);
     }
     let Ok(mut server) = TcpStream::connect((Ipv4Addr::LOCALHOST, target)).await else {
-        return (Some(Broken::Refused), nothing);
+        return (Some(AbortReason::Refused), no_bytes);
     };
-    // Small messages are sent at once: a link adds no delay of its own.
+    // Disable Nagle's algorithm, so that the proxy adds no delay of its own.
     let _ = (client.set_nodelay(true), server.set_nodelay(true));
-    let (why, bytes) = carry(client, &mut server, &condition, loss_policy, reporter).await;
-    if why == Some(Broken::Fault(Loss::BlackHole)) {
+    let (reason, bytes) = relay(client, &mut server, &condition, loss_policy, reporter).await;
+    if reason == Some(AbortReason::Fault(FailureMode::BlackHole)) {
         discard_input(client).await;
     }
-    if why.is_some() {
+    if reason.is_some() {
         let _ = server.set_zero_linger();
     }
-    (why, bytes)
+    (reason, bytes)
 }
 
-/// Discards all input until the client gives up, and answers nothing.
+/// Reads and discards all input until the client closes the connection.
 async fn discard_input(stream: &mut TcpStream) {
     let mut buffer = [0; 4096];
     while stream.read(&mut buffer).await.is_ok_and(|count| count > 0) {}

@@ -13,24 +13,24 @@ use super::{LinkEvent, LinkEventKind};
 pub(super) struct Reporter {
     pub(super) link: usize,
     pub(super) connection: u64,
-    pub(super) begun: Instant,
+    pub(super) start_time: Instant,
     pub(super) events: mpsc::UnboundedSender<LinkEvent>,
-    /// Number of bytes that have arrived over the link, in both directions.
-    pub(super) carried: Arc<AtomicU64>,
+    /// Total number of bytes delivered over the link, in both directions.
+    pub(super) delivered_bytes: Arc<AtomicU64>,
 }
 
 impl Reporter {
-    /// Counts bytes that have arrived.
-    pub(super) fn carried(&self, bytes: u64) {
-        self.carried.fetch_add(bytes, Ordering::Relaxed);
+    /// Adds to the link's count of delivered bytes.
+    pub(super) fn add_delivered_bytes(&self, bytes: u64) {
+        self.delivered_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
     pub(super) fn now(&self) -> Duration {
-        since(self.begun)
+        elapsed_since(self.start_time)
     }
 
     pub(super) fn report(&self, time: Duration, kind: LinkEventKind) {
-        // The receiver is gone at the end of a run.
+        // Sending fails at the end of a run, when the receiver has been dropped.
         let _ = self.events.send(LinkEvent {
             link: self.link,
             connection: self.connection,
@@ -40,9 +40,9 @@ impl Reporter {
     }
 }
 
-/// Time since `begun`.
-fn since(begun: Instant) -> Duration {
+/// Returns the time elapsed since `start_time`.
+fn elapsed_since(start_time: Instant) -> Duration {
     #[expect(clippy::disallowed_methods, reason = "links run in real time")]
     let now = Instant::now();
-    now.duration_since(begun)
+    now.duration_since(start_time)
 }

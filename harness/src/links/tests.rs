@@ -1,4 +1,4 @@
-//! Links between real sockets: the bytes that arrive, and the events reported.
+//! Tests links with real sockets, checking the delivered bytes and the reported events.
 
 use std::net::Ipv4Addr;
 
@@ -7,19 +7,19 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use workloads::random::Seed;
-use workloads::scenario::LinkFlaw;
+use workloads::scenario::LinkFault;
 
 use super::*;
 
 /// An echo server, a link to it, and the events of the link.
-struct Scene {
+struct Fixture {
     link: Link,
     events: mpsc::UnboundedReceiver<LinkEvent>,
     _server: tokio::task::JoinHandle<()>,
 }
 
-impl Scene {
-    async fn open(condition: Condition) -> Self {
+impl Fixture {
+    async fn open(condition: LinkState) -> Self {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .await
             .expect("a port");
@@ -32,19 +32,23 @@ impl Scene {
                 });
             }
         });
-        Self::to(target, condition, echo).await
+        Self::with_target(target, condition, echo).await
     }
 
-    async fn to(target: u16, condition: Condition, server: tokio::task::JoinHandle<()>) -> Self {
+    async fn with_target(
+        target: u16,
+        condition: LinkState,
+        server: tokio::task::JoinHandle<()>,
+    ) -> Self {
         let (sender, events) = mpsc::unbounded_channel();
         #[expect(clippy::disallowed_methods, reason = "links run in real time")]
-        let begun = Instant::now();
-        let link = Link::open(LinkSetup {
+        let start_time = Instant::now();
+        let link = Link::open(LinkConfig {
             number: 3,
             target,
             condition,
             stream: Seed(1).stream("link"),
-            begun,
+            start_time,
             events: sender,
         });
         Self {
@@ -59,21 +63,21 @@ impl Scene {
         stream.expect("a connection")
     }
 
-    async fn next(&mut self) -> LinkEventKind {
+    async fn next_event(&mut self) -> LinkEventKind {
         let event = self.events.recv().await.expect("an event");
         assert_eq!(event.link, 3);
         event.kind
     }
 }
 
-fn flaw(flaw: LinkFlaw) -> Condition {
-    let mut condition = Condition::default();
-    condition.begin(0, flaw);
+fn state_with_fault(flaw: LinkFault) -> LinkState {
+    let mut condition = LinkState::default();
+    condition.add_fault(0, flaw);
     condition
 }
 
-/// The echo of these bytes.
-async fn echoed(stream: &mut TcpStream, sent: &[u8]) -> std::io::Result<Vec<u8>> {
+/// Writes `sent` and reads back the same number of bytes.
+async fn round_trip(stream: &mut TcpStream, sent: &[u8]) -> std::io::Result<Vec<u8>> {
     stream.write_all(sent).await?;
     let mut back = vec![0; sent.len()];
     stream.read_exact(&mut back).await?;
@@ -81,128 +85,136 @@ async fn echoed(stream: &mut TcpStream, sent: &[u8]) -> std::io::Result<Vec<u8>>
 }
 
 #[tokio::test]
-async fn bytes_go_both_ways_and_are_counted() {
-    let mut scene = Scene::open(Condition::default()).await;
-    let mut stream = scene.connect().await;
+async fn forwards_and_counts_bytes_in_both_directions() {
+    let mut fixture = Fixture::open(LinkState::default()).await;
+    let mut stream = fixture.connect().await;
     assert_eq!(
-        echoed(&mut stream, b"hello").await.expect("an answer"),
+        round_trip(&mut stream, b"hello").await.expect("an echo"),
         b"hello"
     );
-    stream.shutdown().await.expect("an end");
+    stream.shutdown().await.expect("a shutdown");
     let mut rest = Vec::new();
-    stream.read_to_end(&mut rest).await.expect("its end");
+    stream.read_to_end(&mut rest).await.expect("EOF");
     assert_eq!(rest, b"");
-    assert_eq!(scene.next().await, LinkEventKind::Opened);
+    assert_eq!(fixture.next_event().await, LinkEventKind::Opened);
     let closed = LinkEventKind::Closed {
-        why: None,
+        reason: None,
         bytes: [5, 5],
     };
-    assert_eq!(scene.next().await, closed);
-    assert_eq!(scene.link.carried_bytes(), 10);
+    assert_eq!(fixture.next_event().await, closed);
+    assert_eq!(fixture.link.delivered_bytes(), 10);
 }
 
 #[tokio::test]
-async fn megabytes_arrive_whole() {
-    let scene = Scene::open(Condition::default()).await;
-    let stream = scene.connect().await;
+async fn large_transfer_arrives_intact() {
+    let fixture = Fixture::open(LinkState::default()).await;
+    let stream = fixture.connect().await;
     let sent: Vec<u8> = (0..3_000_000u32).map(|n| (n % 251) as u8).collect();
     let (mut from, mut to) = stream.into_split();
     let writing = {
         let sent = sent.clone();
         tokio::spawn(async move {
             to.write_all(&sent).await.expect("written");
-            to.shutdown().await.expect("an end");
+            to.shutdown().await.expect("a shutdown");
         })
     };
     let mut back = Vec::new();
-    from.read_to_end(&mut back).await.expect("all of it");
+    from.read_to_end(&mut back).await.expect("the full echo");
     writing.await.expect("done");
     assert!(back == sent, "{} of {} bytes", back.len(), sent.len());
 }
 
 #[tokio::test]
-async fn requests_and_responses_are_reported_in_transit() {
-    let mut scene = Scene::open(Condition::default()).await;
-    let mut stream = scene.connect().await;
+async fn reports_http_messages_in_transit() {
+    let mut fixture = Fixture::open(LinkState::default()).await;
+    let mut stream = fixture.connect().await;
     let request = b"PUT /kv/a HTTP/1.1\r\ncontent-length: 2\r\n\r\nhi";
-    // An echo of a request is no response.
-    echoed(&mut stream, request).await.expect("an answer");
-    assert_eq!(scene.next().await, LinkEventKind::Opened);
-    let LinkEventKind::Sent(Side::Asks, 0, message) = scene.next().await else {
+    // The echoed request does not parse as a response, so only the request is reported.
+    round_trip(&mut stream, request).await.expect("an echo");
+    assert_eq!(fixture.next_event().await, LinkEventKind::Opened);
+    let LinkEventKind::Sent(Side::Client, 0, message) = fixture.next_event().await else {
         panic!("no request");
     };
-    let head = Head::Request {
+    let head = StartLine::Request {
         method: "PUT".to_owned(),
         path: "/kv/a".to_owned(),
     };
-    assert_eq!((message.head, &message.body[..]), (head, &b"hi"[..]));
-    assert_eq!(scene.next().await, LinkEventKind::Arrived(Side::Asks, 0));
+    assert_eq!((message.start_line, &message.body[..]), (head, &b"hi"[..]));
+    assert_eq!(
+        fixture.next_event().await,
+        LinkEventKind::Delivered(Side::Client, 0)
+    );
 }
 
 #[tokio::test]
-async fn a_cut_link_resets_what_is_open_and_what_comes() {
-    let mut scene = Scene::open(Condition::default()).await;
-    let mut open = scene.connect().await;
-    echoed(&mut open, b"before").await.expect("an answer");
-    scene
-        .link
-        .change(|link| link.begin(7, LinkFlaw::Cut { how: Loss::Reset }));
+async fn cut_resets_open_and_new_connections() {
+    let mut fixture = Fixture::open(LinkState::default()).await;
+    let mut open = fixture.connect().await;
+    round_trip(&mut open, b"before").await.expect("an echo");
+    fixture.link.update(|link| {
+        link.add_fault(
+            7,
+            LinkFault::Cut {
+                how: FailureMode::Reset,
+            },
+        )
+    });
     let error = open.read(&mut [0; 8]).await.expect_err("a reset");
     assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset);
-    let mut fresh = scene.connect().await;
-    assert!(echoed(&mut fresh, b"cut").await.is_err());
-    scene.link.change(|link| link.end(7));
-    let mut healed = scene.connect().await;
+    let mut fresh = fixture.connect().await;
+    assert!(round_trip(&mut fresh, b"cut").await.is_err());
+    fixture.link.update(|link| link.remove_fault(7));
+    let mut healed = fixture.connect().await;
     assert_eq!(
-        echoed(&mut healed, b"after").await.expect("an answer"),
+        round_trip(&mut healed, b"after").await.expect("an echo"),
         b"after"
     );
     let events = [
-        scene.next().await,
-        scene.next().await,
-        scene.next().await,
-        scene.next().await,
+        fixture.next_event().await,
+        fixture.next_event().await,
+        fixture.next_event().await,
+        fixture.next_event().await,
     ];
-    let broken = |bytes| LinkEventKind::Closed {
-        why: Some(Broken::Fault(Loss::Reset)),
+    let reset = |bytes| LinkEventKind::Closed {
+        reason: Some(AbortReason::Fault(FailureMode::Reset)),
         bytes,
     };
     let expected = [
         LinkEventKind::Opened,
-        broken([6, 6]),
+        reset([6, 6]),
         LinkEventKind::Opened,
-        broken([0, 0]),
+        reset([0, 0]),
     ];
     assert_eq!(events, expected);
 }
 
 #[tokio::test]
-async fn a_black_hole_lets_nothing_through_until_it_is_healed() {
-    let (server, target) = listener().await;
-    let cut = flaw(LinkFlaw::Cut {
-        how: Loss::BlackHole,
+async fn black_hole_blocks_traffic_until_healed() {
+    let (server, target) = bind_listener().await;
+    let cut = state_with_fault(LinkFault::Cut {
+        how: FailureMode::BlackHole,
     });
-    let hole = Scene::to(target, cut, tokio::spawn(async {})).await;
-    let open = Scene::to(target, Condition::default(), tokio::spawn(async {})).await;
+    let hole = Fixture::with_target(target, cut, tokio::spawn(async {})).await;
+    let open = Fixture::with_target(target, LinkState::default(), tokio::spawn(async {})).await;
     let mut waiting = hole.connect().await;
-    waiting.write_all(b"lost?").await.expect("is taken");
+    waiting.write_all(b"lost?").await.expect("a write");
     // Bytes over the other link are the first to reach the server.
     let mut other = open.connect().await;
-    other.write_all(b"other").await.expect("is taken");
-    assert_eq!(heard(&server).await, b"other");
-    hole.link.change(|link| link.end(0));
-    assert_eq!(heard(&server).await, b"lost?");
+    other.write_all(b"other").await.expect("a write");
+    assert_eq!(accept_and_read(&server).await, b"other");
+    hole.link.update(|link| link.remove_fault(0));
+    assert_eq!(accept_and_read(&server).await, b"lost?");
 }
 
-/// The first five bytes of the next connection.
-async fn heard(server: &TcpListener) -> Vec<u8> {
+/// Accepts the next connection and returns its first five bytes.
+async fn accept_and_read(server: &TcpListener) -> Vec<u8> {
     let (mut stream, _) = server.accept().await.expect("a connection");
     let mut bytes = vec![0; 5];
     stream.read_exact(&mut bytes).await.expect("five bytes");
     bytes
 }
 
-async fn listener() -> (TcpListener, u16) {
+async fn bind_listener() -> (TcpListener, u16) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
         .await
         .expect("a port");
@@ -211,37 +223,38 @@ async fn listener() -> (TcpListener, u16) {
 }
 
 #[tokio::test]
-async fn a_link_whose_other_end_is_dead_is_reset() {
+async fn refused_target_resets_client() {
     let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
         .await
         .expect("a port");
     let target = free.local_addr().expect("an address").port();
     drop(free);
-    let mut scene = Scene::to(target, Condition::default(), tokio::spawn(async {})).await;
-    let mut stream = scene.connect().await;
-    assert!(echoed(&mut stream, b"hello").await.is_err());
-    assert_eq!(scene.next().await, LinkEventKind::Opened);
+    let mut fixture =
+        Fixture::with_target(target, LinkState::default(), tokio::spawn(async {})).await;
+    let mut stream = fixture.connect().await;
+    assert!(round_trip(&mut stream, b"hello").await.is_err());
+    assert_eq!(fixture.next_event().await, LinkEventKind::Opened);
     let closed = LinkEventKind::Closed {
-        why: Some(Broken::Refused),
+        reason: Some(AbortReason::Refused),
         bytes: [0, 0],
     };
-    assert_eq!(scene.next().await, closed);
+    assert_eq!(fixture.next_event().await, closed);
 }
 
-/// Time in flight of a request of a hundred bytes.
-async fn under_way(condition: Condition) -> Duration {
-    let mut scene = Scene::open(condition).await;
-    let mut stream = scene.connect().await;
+/// Measures how long a 100-byte request takes to cross the link.
+async fn transit_time(condition: LinkState) -> Duration {
+    let mut fixture = Fixture::open(condition).await;
+    let mut stream = fixture.connect().await;
     let request = format!("PUT /{} HTTP/1.1\r\n\r\n", "x".repeat(82));
     assert_eq!(request.len(), 100);
-    echoed(&mut stream, request.as_bytes())
+    round_trip(&mut stream, request.as_bytes())
         .await
-        .expect("an answer");
+        .expect("an echo");
     let mut times = Vec::new();
     while times.len() < 2 {
-        let event = scene.events.recv().await.expect("an event");
+        let event = fixture.events.recv().await.expect("an event");
         match event.kind {
-            LinkEventKind::Sent(Side::Asks, ..) | LinkEventKind::Arrived(Side::Asks, _) => {
+            LinkEventKind::Sent(Side::Client, ..) | LinkEventKind::Delivered(Side::Client, _) => {
                 times.push(event.time);
             }
             _ => {}
@@ -251,35 +264,35 @@ async fn under_way(condition: Condition) -> Duration {
 }
 
 #[tokio::test]
-async fn bytes_are_as_late_as_the_link_says() {
-    let delay = LinkFlaw::Delay { latency_ms: 40.0 };
-    assert!(under_way(flaw(delay)).await >= Duration::from_millis(40));
+async fn delay_fault_adds_latency() {
+    let delay = LinkFault::Delay { latency_ms: 40.0 };
+    assert!(transit_time(state_with_fault(delay)).await >= Duration::from_millis(40));
 }
 
 #[tokio::test]
-async fn a_slow_link_limits_the_rate() {
-    let slow = LinkFlaw::Slow {
+async fn slow_fault_limits_rate() {
+    let slow = LinkFault::Slow {
         bytes_per_s: 1000.0,
     };
-    assert!(under_way(flaw(slow)).await >= Duration::from_millis(100));
+    assert!(transit_time(state_with_fault(slow)).await >= Duration::from_millis(100));
 }
 
 #[tokio::test]
-async fn a_lossy_link_loses_the_same_connections_with_the_same_seed() {
+async fn connection_loss_is_deterministic() {
     let mut before = None;
     for _ in 0..2 {
-        let how = Loss::Reset;
-        let lossy = flaw(LinkFlaw::Loss {
+        let how = FailureMode::Reset;
+        let lossy = state_with_fault(LinkFault::Loss {
             probability: 0.5,
             how,
             after_bytes: 0,
             count: None,
         });
-        let scene = Scene::open(lossy).await;
+        let fixture = Fixture::open(lossy).await;
         let mut lost = Vec::new();
         for number in 0..20 {
-            let mut stream = scene.connect().await;
-            if echoed(&mut stream, b"x").await.is_err() {
+            let mut stream = fixture.connect().await;
+            if round_trip(&mut stream, b"x").await.is_err() {
                 lost.push(number);
             }
         }
@@ -289,10 +302,10 @@ async fn a_lossy_link_loses_the_same_connections_with_the_same_seed() {
     }
 }
 
-/// Sends ten thousand bytes over each of three connections. At most two of them are lost, after a
-/// thousand bytes. Returns the number of bytes echoed, and whether the end was regular.
-async fn lost_in_the_middle(how: Loss) -> Vec<(usize, bool)> {
-    let scene = Scene::open(flaw(LinkFlaw::Loss {
+/// Sends 10,000 bytes over each of three connections, of which at most two are dropped after 1,000
+/// bytes. Returns for each the number of bytes echoed, and whether it closed cleanly.
+async fn send_with_midstream_loss(how: FailureMode) -> Vec<(usize, bool)> {
+    let fixture = Fixture::open(state_with_fault(LinkFault::Loss {
         probability: 1.0,
         how,
         after_bytes: 1000,
@@ -301,11 +314,11 @@ async fn lost_in_the_middle(how: Loss) -> Vec<(usize, bool)> {
     .await;
     let mut found = Vec::new();
     for _ in 0..3 {
-        let mut stream = scene.connect().await;
+        let mut stream = fixture.connect().await;
         stream.write_all(&[b'x'; 900]).await.expect("written");
         let mut back = vec![0; 900];
         stream.read_exact(&mut back).await.expect("not lost yet");
-        // The connection may be lost by now.
+        // The connection may already have been dropped.
         let _ = stream.write_all(&[b'x'; 9100]).await;
         let _ = stream.shutdown().await;
         let mut rest = Vec::new();
@@ -317,111 +330,114 @@ async fn lost_in_the_middle(how: Loss) -> Vec<(usize, bool)> {
 }
 
 #[tokio::test]
-async fn connections_are_lost_in_the_middle() {
-    let lost = lost_in_the_middle(Loss::Reset).await;
+async fn drops_connections_midstream() {
+    let lost = send_with_midstream_loss(FailureMode::Reset).await;
     assert!(lost[..2].iter().all(|(bytes, ok)| *bytes <= 1000 && !ok));
     assert_eq!(lost[2], (10_000, true));
 }
 
 #[tokio::test]
-async fn a_connection_that_is_closed_early_looks_as_if_all_had_been_said() {
-    let scene = Scene::open(Condition::default()).await;
-    scene.link.change(|link| {
-        link.begin(
+async fn early_close_appears_as_clean_eof() {
+    let fixture = Fixture::open(LinkState::default()).await;
+    fixture.link.update(|link| {
+        link.add_fault(
             0,
-            LinkFlaw::Loss {
+            LinkFault::Loss {
                 probability: 1.0,
-                how: Loss::Close,
+                how: FailureMode::Close,
                 after_bytes: 1000,
                 count: Some(1),
             },
         );
     });
-    let mut stream = scene.connect().await;
+    let mut stream = fixture.connect().await;
     stream.write_all(&[b'x'; 1000]).await.expect("written");
     let mut back = Vec::new();
-    // What reached the other side is lost with the connection.
-    stream.read_to_end(&mut back).await.expect("a proper end");
+    // The echo may be cut short, because the connection closes after 1,000 bytes.
+    stream.read_to_end(&mut back).await.expect("a clean EOF");
     assert!(back.len() <= 1000);
-    let mut next = scene.connect().await;
-    let whole = echoed(&mut next, &[b'y'; 5000]).await;
-    assert_eq!(whole.expect("an answer"), [b'y'; 5000]);
+    let mut next = fixture.connect().await;
+    let whole = round_trip(&mut next, &[b'y'; 5000]).await;
+    assert_eq!(whole.expect("an echo"), [b'y'; 5000]);
 }
 
 #[tokio::test]
-async fn a_connection_that_falls_silent_stays_open() {
-    let mut scene = Scene::open(flaw(LinkFlaw::Loss {
+async fn black_holed_connection_stays_open() {
+    let mut fixture = Fixture::open(state_with_fault(LinkFault::Loss {
         probability: 1.0,
-        how: Loss::BlackHole,
+        how: FailureMode::BlackHole,
         after_bytes: 5,
         count: None,
     }))
     .await;
-    let mut stream = scene.connect().await;
+    let mut stream = fixture.connect().await;
     stream
         .write_all(b"hello, is anybody there?")
         .await
-        .expect("is taken");
-    assert_eq!(scene.next().await, LinkEventKind::Opened);
-    // It ends when the client gives up.
+        .expect("a write");
+    assert_eq!(fixture.next_event().await, LinkEventKind::Opened);
+    // The connection only ends when the client closes it.
     drop(stream);
-    let LinkEventKind::Closed { why, bytes } = scene.next().await else {
+    let LinkEventKind::Closed { reason: why, bytes } = fixture.next_event().await else {
         panic!("not closed");
     };
-    assert_eq!(why, Some(Broken::Fault(Loss::BlackHole)));
-    assert_eq!(bytes[0], 5, "exactly so many arrived");
+    assert_eq!(why, Some(AbortReason::Fault(FailureMode::BlackHole)));
+    assert_eq!(bytes[0], 5, "exactly `after_bytes` bytes are delivered");
 }
 
 #[tokio::test]
-async fn a_dropped_link_closes_its_port_and_its_connections() {
-    let scene = Scene::open(Condition::default()).await;
-    let mut stream = scene.connect().await;
-    echoed(&mut stream, b"x").await.expect("an answer");
-    let port = scene.link.port();
-    drop(scene.link);
+async fn drop_closes_port_and_connections() {
+    let fixture = Fixture::open(LinkState::default()).await;
+    let mut stream = fixture.connect().await;
+    round_trip(&mut stream, b"x").await.expect("an echo");
+    let port = fixture.link.port();
+    drop(fixture.link);
     assert!(matches!(stream.read(&mut [0; 1]).await, Ok(0) | Err(_)));
-    let again = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await;
+    let reconnect = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await;
     assert_eq!(
-        again.map_err(|e| e.kind()).err(),
+        reconnect.map_err(|e| e.kind()).err(),
         Some(std::io::ErrorKind::ConnectionRefused)
     );
 }
 
 #[tokio::test]
-async fn an_answer_without_a_length_has_arrived_when_the_connection_ends() {
-    let mut scene = Scene::open(Condition::default()).await;
-    let mut stream = scene.connect().await;
-    // The server echoes it, and closes after this side does.
-    let answer = b"HTTP/1.0 200 OK\r\n\r\nall of it";
-    echoed(&mut stream, answer).await.expect("an answer");
-    stream.shutdown().await.expect("an end");
-    assert_eq!(scene.next().await, LinkEventKind::Opened);
-    let LinkEventKind::Sent(Side::Answers, 0, message) = scene.next().await else {
-        panic!("no answer");
+async fn response_without_length_is_delivered_at_close() {
+    let mut fixture = Fixture::open(LinkState::default()).await;
+    let mut stream = fixture.connect().await;
+    // The server echoes this response, and closes after the client does.
+    let response = b"HTTP/1.0 200 OK\r\n\r\nall of it";
+    round_trip(&mut stream, response).await.expect("an echo");
+    stream.shutdown().await.expect("a shutdown");
+    assert_eq!(fixture.next_event().await, LinkEventKind::Opened);
+    let LinkEventKind::Sent(Side::Server, 0, message) = fixture.next_event().await else {
+        panic!("expected a response");
     };
     assert_eq!(message.body, b"all of it");
-    assert_eq!(scene.next().await, LinkEventKind::Arrived(Side::Answers, 0));
+    assert_eq!(
+        fixture.next_event().await,
+        LinkEventKind::Delivered(Side::Server, 0)
+    );
 }
 
 #[tokio::test]
-async fn what_is_on_its_way_is_lost_when_a_program_is_killed() {
-    let mut scene = Scene::open(flaw(LinkFlaw::Delay { latency_ms: 1e6 })).await;
-    let mut stream = scene.connect().await;
+async fn kill_drops_bytes_in_flight() {
+    let mut fixture = Fixture::open(state_with_fault(LinkFault::Delay { latency_ms: 1e6 })).await;
+    let mut stream = fixture.connect().await;
     let request = b"PUT / HTTP/1.1\r\n\r\n";
-    stream.write_all(request).await.expect("is taken");
-    assert_eq!(scene.next().await, LinkEventKind::Opened);
+    stream.write_all(request).await.expect("a write");
+    assert_eq!(fixture.next_event().await, LinkEventKind::Opened);
     assert!(matches!(
-        scene.next().await,
-        LinkEventKind::Sent(Side::Asks, ..)
+        fixture.next_event().await,
+        LinkEventKind::Sent(Side::Client, ..)
     ));
-    scene.link.change(Condition::die);
+    fixture.link.update(LinkState::record_kill);
     let closed = LinkEventKind::Closed {
-        why: Some(Broken::ByPeer),
+        reason: Some(AbortReason::PeerReset),
         bytes: [0, 0],
     };
-    assert_eq!(scene.next().await, closed);
+    assert_eq!(fixture.next_event().await, closed);
     // A restarted program is reachable again.
-    scene.link.change(|link| link.end(0));
-    let mut next = scene.connect().await;
-    assert_eq!(echoed(&mut next, b"x").await.expect("an answer"), b"x");
+    fixture.link.update(|link| link.remove_fault(0));
+    let mut next = fixture.connect().await;
+    assert_eq!(round_trip(&mut next, b"x").await.expect("an echo"), b"x");
 }

@@ -1,13 +1,13 @@
 //! Derives variants of clusters, by adding permanent faults to the links of their scenarios.
 
-use workloads::scenario::{Begin, Disturbance, LinkFlaw, Loss, ScenarioFault};
+use workloads::scenario::{FailureMode, FaultTrigger, LinkFault, ScenarioFault, ScheduledFault};
 use workloads::variant::Variant;
 
-use super::Target;
+use super::MutationTarget;
 use crate::grade::GradeRequest;
 
 /// Default delay in each direction. It must stay below the timeouts of the programs.
-const DELAY_MS: u64 = 10;
+const DEFAULT_DELAY_MS: u64 = 10;
 
 /// The variants that are implemented for clusters.
 pub(super) const VARIANTS: [Variant; 3] = [
@@ -16,8 +16,9 @@ pub(super) const VARIANTS: [Variant; 3] = [
     Variant::SlowResponses,
 ];
 
-/// Returns the item's grading with the variant's faults, unless it has no link to change.
-pub(super) fn derive(variant: Variant, target: &Target) -> Option<GradeRequest> {
+/// Returns the item's grade request with the variant's faults added, or `None` if no link is
+/// affected.
+pub(super) fn derive(variant: Variant, target: &MutationTarget) -> Option<GradeRequest> {
     let mut request = target.request.clone();
     let scenario = request.scenarios.get_mut(&target.item().id)?;
     let is_peer = |name: &str| scenario.process(name).is_some_and(|p| p.is_background);
@@ -31,22 +32,33 @@ pub(super) fn derive(variant: Variant, target: &Target) -> Option<GradeRequest> 
     if links.is_empty() {
         return None;
     }
-    let delay_ms = target.delay_ms(variant.as_str()).unwrap_or(DELAY_MS);
+    let delay_ms = target
+        .delay_ms(variant.as_str())
+        .unwrap_or(DEFAULT_DELAY_MS);
     let latency_ms = delay_ms as f64;
-    let (flaw, keys) = match variant {
-        Variant::DropPeerMessages => (LinkFlaw::Cut { how: Loss::Reset }, "kind = 'cut'".into()),
+    let (link_fault, keys) = match variant {
+        Variant::DropPeerMessages => (
+            LinkFault::Cut {
+                how: FailureMode::Reset,
+            },
+            "kind = 'cut'".into(),
+        ),
         _ => (
-            LinkFlaw::Delay { latency_ms },
+            LinkFault::Delay { latency_ms },
             format!("kind = 'delay'\nlatency_ms = {delay_ms}"),
         ),
     };
     for (from, to) in links {
-        // The text is recorded in the run directory, for the command that repeats the run.
+        // Also update the scenario's text, which is saved in the run directory for reruns.
         scenario.text += &format!("\n[[fault]]\n{keys}\nfrom = '{from}'\nto = '{to}'\n");
-        scenario.disturbances.push(Disturbance {
-            fault: ScenarioFault::Link { from, to, flaw },
-            begins: Begin::Always,
-            lasts_s: None,
+        scenario.faults.push(ScheduledFault {
+            fault: ScenarioFault::Link {
+                from,
+                to,
+                flaw: link_fault,
+            },
+            trigger: FaultTrigger::AtStart,
+            duration_s: None,
         });
     }
     Some(request)

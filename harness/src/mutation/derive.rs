@@ -8,22 +8,23 @@ use workloads::Workload;
 use workloads::suite::ItemKind;
 use workloads::variant::Variant;
 
-use super::outcome::Untested;
-use super::wrapper::Config;
-use super::{Baseline, Mutant, Target, cluster};
+use super::outcome::UntestedReason;
+use super::wrapper::WrapperConfig;
+use super::{Baseline, Mutant, MutationTarget, cluster};
 use crate::grade::GradeRequest;
 
-/// Default delay of peer messages if the workload only promises convergence.
+/// Default delay of peer messages if the workload only guarantees eventual consistency.
 const EVENTUAL_DELAY_MS: u64 = 1000;
-/// Default delay of peer messages otherwise. It must stay below the program's own timeouts.
+/// Default delay of peer messages for other workloads. It must stay below the program's timeouts.
 const SHORT_DELAY_MS: u64 = 10;
 
 /// Derives a variant of the correct program. Returns `None` if the variant is not implemented for
 /// any kind of item in the suite.
 ///
 /// # Errors
-/// If the working directory or the path of this executable cannot be determined.
-pub fn derive(variant: Variant, baselines: &[Baseline]) -> io::Result<Option<Mutant>> {
+///
+/// Fails if the working directory or the path of this executable cannot be determined.
+pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Option<Mutant>> {
     let mut requests = Vec::new();
     let mut is_implemented = false;
     for baseline in baselines {
@@ -36,7 +37,7 @@ pub fn derive(variant: Variant, baselines: &[Baseline]) -> io::Result<Option<Mut
             ItemKind::Cluster(_) | ItemKind::Suite(_) => None,
             ItemKind::Run(_) | ItemKind::Transcript(_) => {
                 is_implemented = true;
-                on_stdio(variant, baseline)?
+                derive_stdio_request(variant, baseline)?
             }
         });
     }
@@ -44,15 +45,15 @@ pub fn derive(variant: Variant, baselines: &[Baseline]) -> io::Result<Option<Mut
     Ok(is_implemented.then(|| Mutant {
         name: variant.as_str().to_owned(),
         is_correct: variant.is_correct(),
-        untested: is_untested.then(|| why_untested(variant, baselines)),
+        untested: is_untested.then(|| untested_reason(variant, baselines)),
         requests,
     }))
 }
 
-/// Returns the grading of the wrapped program, unless the variant cannot affect the item.
-fn on_stdio(variant: Variant, baseline: &Baseline) -> io::Result<Option<GradeRequest>> {
+/// Returns the grade request for the wrapped program, or `None` if the item is unaffected.
+fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Option<GradeRequest>> {
     let target = &baseline.target;
-    let requests = affected_requests(variant, target);
+    let requests = affected_request_types(variant, target);
     let is_affected = match variant {
         Variant::RefuseRequests | Variant::DropUpdates | Variant::StaleReads => {
             !requests.is_empty()
@@ -68,49 +69,58 @@ fn on_stdio(variant: Variant, baseline: &Baseline) -> io::Result<Option<GradeReq
     let Some(program) = target.request.program.as_ref().filter(|_| is_affected) else {
         return Ok(None);
     };
-    let config = Config {
+    let config = WrapperConfig {
         variant,
         requests,
-        players: target.workload.map_or(&[][..], Workload::players).to_vec(),
+        players: target
+            .workload
+            .map_or(&[][..], Workload::simulated_nodes)
+            .to_vec(),
         delay_ms: delay_ms(variant, target),
     };
-    Ok(target.with_program(config.wrap(program)?))
+    Ok(target.request_with_program(config.wrap(program)?))
 }
 
-/// Explains why a variant affects no item. It is only not applicable if the workload's data or the
-/// observed behavior shows that no further item could make a difference.
-fn why_untested(variant: Variant, baselines: &[Baseline]) -> Untested {
+/// Explains why a variant affects no item. Returns `NotApplicable` only if the workload or the
+/// baselines show that no additional item could detect the variant.
+fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
     let targets = || baselines.iter().map(|baseline| &baseline.target);
     let is_for_one_node = |workload: &Workload| workload.options.node_count == 1;
     match variant {
-        Variant::ForgetOnRestart if baselines.iter().any(|one| one.writes_files) => {
-            Untested::Gap("The program writes files, but no suite item restarts the program.")
+        Variant::ForgetOnRestart if baselines.iter().any(|baseline| baseline.writes_files) => {
+            UntestedReason::CoverageGap(
+                "The program writes files, but no suite item restarts the program.",
+            )
         }
-        Variant::ForgetOnRestart if baselines.iter().all(|one| one.result.runs.is_empty()) => {
-            Untested::Gap("No item restarts the program.")
+        Variant::ForgetOnRestart
+            if baselines
+                .iter()
+                .all(|baseline| baseline.result.runs.is_empty()) =>
+        {
+            UntestedReason::CoverageGap("No item restarts the program.")
         }
-        Variant::ForgetOnRestart => Untested::NotApplicable("The program writes no files."),
+        Variant::ForgetOnRestart => UntestedReason::NotApplicable("The program writes no files."),
         Variant::DropUpdates if targets().all(|target| target.workload.is_some()) => {
-            Untested::NotApplicable("All of the workload's requests are read-only.")
+            UntestedReason::NotApplicable("All of the workload's requests are read-only.")
         }
         Variant::RefuseRequests | Variant::DropUpdates | Variant::StaleReads => {
-            Untested::Gap("No item sends a request.")
+            UntestedReason::CoverageGap("No item sends a request.")
         }
         _ if targets().any(|target| target.node_count() > 1) => {
-            Untested::NotApplicable("The program sends no messages to peers.")
+            UntestedReason::NotApplicable("The program sends no messages to peers.")
         }
         _ if targets().all(|target| target.workload.is_some_and(is_for_one_node)) => {
-            Untested::NotApplicable("The workload has a single node.")
+            UntestedReason::NotApplicable("The workload has a single node.")
         }
-        _ => Untested::Gap("No item runs more than one node."),
+        _ => UntestedReason::CoverageGap("No item runs more than one node."),
     }
 }
 
-/// Returns the request types that a variant changes. The workload says which ones are read-only.
+/// Returns the request types that a variant changes. The workload defines which ones are read-only.
 /// Without a workload, each request of a transcript counts as both a read and an update.
-fn affected_requests(variant: Variant, target: &Target) -> Vec<String> {
+fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<String> {
     let Some(workload) = target.workload else {
-        return transcript_requests(target);
+        return transcript_request_types(target);
     };
     let (reads, updates) = (workload.request_types(true), workload.request_types(false));
     let types = match variant {
@@ -125,7 +135,7 @@ fn affected_requests(variant: Variant, target: &Target) -> Vec<String> {
     types.into_iter().map(str::to_owned).collect()
 }
 
-fn transcript_requests(target: &Target) -> Vec<String> {
+fn transcript_request_types(target: &MutationTarget) -> Vec<String> {
     let ItemKind::Transcript(case) = &target.item().kind else {
         return Vec::new();
     };
@@ -137,10 +147,10 @@ fn transcript_requests(target: &Target) -> Vec<String> {
     types.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-fn delay_ms(variant: Variant, target: &Target) -> u64 {
+fn delay_ms(variant: Variant, target: &MutationTarget) -> u64 {
     let configured = target.delay_ms(variant.as_str());
     match (variant, &target.item().kind) {
-        // A transcript has one timeout for the start and all lines, whatever the task allows.
+        // A transcript has a single timeout that covers startup and all requests.
         (Variant::SlowStart, ItemKind::Transcript(case)) => case.timeout_ms / 5,
         (Variant::SlowResponses, ItemKind::Transcript(case)) => {
             let share_ms = case.timeout_ms / 5 / case.input.len().max(1) as u64;
@@ -153,7 +163,11 @@ fn delay_ms(variant: Variant, target: &Target) -> u64 {
             configured.unwrap_or(run.options.timeout / 10)
         }
         (Variant::SlowPeerMessages | Variant::BatchPeerMessages, kind) => match kind {
-            ItemKind::Run(_) if target.workload.is_some_and(Workload::converges_by_itself) => {
+            ItemKind::Run(_)
+                if target
+                    .workload
+                    .is_some_and(Workload::converges_without_reads) =>
+            {
                 configured.unwrap_or(EVENTUAL_DELAY_MS)
             }
             ItemKind::Run(_) => configured.unwrap_or(SHORT_DELAY_MS),

@@ -1,7 +1,7 @@
 //! Compares the results of a mutant with the expectation.
 
 use checker::Verdict;
-use results::document::{CheckedVariant, VariantOutcome};
+use results::document::{VariantOutcome, VariantResult};
 
 use super::Mutant;
 
@@ -16,37 +16,43 @@ pub(super) struct Deviation<'a> {
 
 /// The reason why a variant affects no item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Untested {
+pub(super) enum UntestedReason {
     /// The task or the program has nothing that the variant could change.
     NotApplicable(&'static str),
-    /// The variant could differ, but the suite never creates the situation. It survives.
-    Gap(&'static str),
+    /// The variant could behave differently, but no item exercises it. A broken variant survives.
+    CoverageGap(&'static str),
 }
 
-/// Returns the mutant's row, without `record`. `exception` covers all items that it affects.
+/// Classifies a mutant by its deviations, and leaves `record` unset. `exception` is one that covers
+/// every affected item.
 pub(super) fn classify(
     mutant: &Mutant,
     deviations: &[Deviation<'_>],
     exception: Option<&str>,
-) -> CheckedVariant {
+) -> VariantResult {
     let (failed, undecided): (Vec<_>, Vec<_>) = deviations
         .iter()
-        .partition(|one| one.verdict == Verdict::Invalid);
-    let (excused, unexcused): (Vec<_>, Vec<_>) =
-        failed.iter().partition(|one| one.exception.is_some());
-    let row = |outcome, items: &[&Deviation<'_>], reason: Option<&str>| CheckedVariant {
+        .partition(|deviation| deviation.verdict == Verdict::Invalid);
+    let (excused, unexcused): (Vec<_>, Vec<_>) = failed
+        .iter()
+        .partition(|deviation| deviation.exception.is_some());
+    let row = |outcome, items: &[&Deviation<'_>], reason: Option<&str>| VariantResult {
         name: mutant.name.clone(),
         outcome,
-        items: items.iter().map(|one| one.item.to_owned()).collect(),
+        items: items
+            .iter()
+            .map(|deviation| deviation.item.to_owned())
+            .collect(),
         reason: reason
-            .or(items.first().map(|one| one.note.as_str()))
+            .or(items.first().map(|deviation| deviation.note.as_str()))
             .unwrap_or_default()
             .to_owned(),
         record: None,
     };
     match (mutant.is_correct, mutant.untested) {
-        (_, Some(Untested::NotApplicable(why))) | (true, Some(Untested::Gap(why))) => {
-            row(VariantOutcome::NotApplicable, &[], Some(why))
+        (_, Some(UntestedReason::NotApplicable(reason)))
+        | (true, Some(UntestedReason::CoverageGap(reason))) => {
+            row(VariantOutcome::NotApplicable, &[], Some(reason))
         }
         (false, _) if !failed.is_empty() => row(VariantOutcome::Caught, &failed, None),
         (false, _) if exception.is_some() => row(VariantOutcome::Allowed, &[], exception),
@@ -55,7 +61,9 @@ pub(super) fn classify(
             row(VariantOutcome::Forbidden, &excused, excused[0].exception)
         }
         _ if !undecided.is_empty() => row(VariantOutcome::Unknown, &undecided, None),
-        (false, Some(Untested::Gap(why))) => row(VariantOutcome::Survived, &[], Some(why)),
+        (false, Some(UntestedReason::CoverageGap(reason))) => {
+            row(VariantOutcome::Survived, &[], Some(reason))
+        }
         (false, None) => row(VariantOutcome::Survived, &[], None),
         (true, None) => row(VariantOutcome::Passed, &[], None),
     }

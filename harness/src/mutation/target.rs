@@ -1,43 +1,46 @@
-//! The single items of a suite, and the observed behavior of the correct program in each.
+//! Splits a suite into single items, and records the correct program's baseline behavior in each.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use protocol::Service;
-use results::document::{CheckedItem, ItemResult};
-use results::run_dir::NODES;
+use results::document::{ItemCoverage, ItemResult};
+use results::run_dir::NODES_DIR;
 use workloads::event::NodeEventKind;
 use workloads::suite::{Item, ItemKind};
 use workloads::variant::{VariantTable, VariantTables};
-use workloads::{Event, Workload, workload_of};
+use workloads::{Event, Workload, resolve_workload};
 
-use crate::grade::{GradeRequest, GradeWatcher, grade_item};
-use crate::stop::Stops;
+use crate::grade::{GradeObserver, GradeRequest, grade_item};
+use crate::stop::Cancellation;
 use crate::supervisor::Program;
 
-/// One item that is not a nested suite.
+/// A single suite item that variants are tested against. Nested suites are flattened into their
+/// items.
 #[derive(Debug, Clone)]
-pub struct Target {
-    /// The item's id, after those of the enclosing items: `OUTER/INNER`.
+pub struct MutationTarget {
+    /// The item's id, prefixed with the ids of the enclosing items: `OUTER/INNER`.
     pub id: String,
-    /// The grading of this item alone. Its `dir` is relative to that of the whole suite.
+    /// The request that grades only this item. Its `dir` is relative to the suite's results
+    /// directory.
     pub request: GradeRequest,
-    /// The workload of a run. Other items have that of their suite's first run.
+    /// The item's workload. An item that is not a run uses the workload of the first run in its
+    /// suite.
     pub workload: Option<&'static Workload>,
     /// The `[variant.NAME]` tables that apply: outer suites first, the workload last.
     tables: Vec<(String, VariantTable)>,
 }
 
-impl Target {
-    /// Splits a grading into its items, in the order of the suite.
+impl MutationTarget {
+    /// Splits a grading request into one target per item, in suite order.
     #[must_use]
-    pub fn split(request: &GradeRequest) -> Vec<Self> {
+    pub fn split_request(request: &GradeRequest) -> Vec<Self> {
         let items = &request.suite.items;
         let mut targets = Vec::new();
         for item in items {
-            let mut tables = tables_for(&request.suite.variants, item);
+            let mut tables = applicable_tables(&request.suite.variants, item);
             if let Some(part) = request.parts.get(&item.id) {
-                targets.extend(Self::split(part).into_iter().map(|inner| Self {
+                targets.extend(Self::split_request(part).into_iter().map(|inner| Self {
                     id: match item.kind {
                         ItemKind::Suite(_) => format!("{}/{}", item.id, inner.id),
                         _ => inner.id,
@@ -51,8 +54,12 @@ impl Target {
                 }));
                 continue;
             }
-            let workload = [item].into_iter().chain(items).find_map(workload_of_item);
-            tables.extend(workload.iter().flat_map(|w| tables_for(&w.variants, item)));
+            let workload = [item].into_iter().chain(items).find_map(item_workload);
+            tables.extend(
+                workload
+                    .iter()
+                    .flat_map(|w| applicable_tables(&w.variants, item)),
+            );
             let mut request = request.clone();
             request.suite.items = vec![item.clone()];
             (request.parts, request.dir) = (BTreeMap::new(), PathBuf::new());
@@ -66,22 +73,30 @@ impl Target {
         targets
     }
 
-    /// Grades the correct program, with the results in `dir`. Returns `None` if interrupted.
-    pub async fn observe(
+    /// Grades the correct program on this item and writes the results under `dir`. Returns `None`
+    /// if interrupted.
+    pub async fn run_baseline(
         self,
         dir: &Path,
-        watcher: &mut dyn GradeWatcher,
-        stop: &mut Stops,
+        watcher: &mut dyn GradeObserver,
+        stop: &mut Cancellation,
     ) -> Option<Baseline> {
-        let mut observer = Observer {
+        let mut observer = BaselineWatcher {
             watcher,
             has_peer_messages: false,
             has_restart: false,
         };
-        let result = grade_item(&self.below(dir, &self.request), &mut observer, stop).await?;
+        let result = grade_item(
+            &self.request_in_dir(dir, &self.request),
+            &mut observer,
+            stop,
+        )
+        .await?;
         let writes_files = result.runs.iter().any(|run| {
-            let nodes = Path::new(&run.run_dir).join(NODES);
-            run.nodes.iter().any(|node| has_file(&nodes.join(&node.id)))
+            let nodes = Path::new(&run.run_dir).join(NODES_DIR);
+            run.nodes
+                .iter()
+                .any(|node| contains_file(&nodes.join(&node.id)))
         });
         // Transcripts have no events, so their nodes are assumed to communicate.
         let may_communicate = result.runs.is_empty() && self.node_count() > 1;
@@ -94,20 +109,23 @@ impl Target {
         })
     }
 
-    /// Returns the item's grading with another program on stdin and stdout, unless it is a cluster.
+    /// Returns a request that grades `program` on this item, or `None` if the item is a cluster
+    /// test.
     #[must_use]
-    pub fn with_program(&self, program: Program) -> Option<GradeRequest> {
+    pub fn request_with_program(&self, program: Program) -> Option<GradeRequest> {
         (self.node_count() > 0).then(|| GradeRequest {
             program: Some(program),
             ..self.request.clone()
         })
     }
 
+    /// Returns the suite item.
     pub(super) fn item(&self) -> &Item {
         &self.request.suite.items[0]
     }
 
-    /// Returns the number of processes that run the program on stdin and stdout.
+    /// Returns the number of nodes that communicate over stdin and stdout, which is 0 for a cluster
+    /// test.
     pub(super) fn node_count(&self) -> usize {
         match &self.item().kind {
             ItemKind::Run(run) => run.options.node_count,
@@ -116,54 +134,56 @@ impl Target {
         }
     }
 
-    /// Returns `request` with this item's directory below `dir`.
-    pub(super) fn below(&self, dir: &Path, request: &GradeRequest) -> GradeRequest {
+    /// Returns a copy of `request` that writes its results to this item's subdirectory of `dir`.
+    pub(super) fn request_in_dir(&self, dir: &Path, request: &GradeRequest) -> GradeRequest {
         GradeRequest {
             dir: dir.join(&self.request.dir),
             ..request.clone()
         }
     }
 
+    /// Returns the exception that the suite or workload declares for the variant `name`, if any.
     pub(super) fn exception(&self, name: &str) -> Option<&str> {
-        self.tables_of(name).find_map(VariantTable::exception)
+        self.variant_tables(name).find_map(VariantTable::exception)
     }
 
+    /// Returns the delay that the suite or workload configures for the variant `name`, if any.
     pub(super) fn delay_ms(&self, name: &str) -> Option<u64> {
-        self.tables_of(name).find_map(|table| table.delay_ms)
+        self.variant_tables(name).find_map(|table| table.delay_ms)
     }
 
-    fn tables_of(&self, name: &str) -> impl Iterator<Item = &VariantTable> {
+    fn variant_tables(&self, name: &str) -> impl Iterator<Item = &VariantTable> {
         let named = self.tables.iter().filter(move |(other, _)| other == name);
         named.map(|(_, table)| table)
     }
 }
 
-fn tables_for(tables: &VariantTables, item: &Item) -> Vec<(String, VariantTable)> {
+fn applicable_tables(tables: &VariantTables, item: &Item) -> Vec<(String, VariantTable)> {
     let all = tables.clone().into_iter();
     all.filter(|(_, table)| table.applies_to(&item.id))
         .collect()
 }
 
-fn workload_of_item(item: &Item) -> Option<&'static Workload> {
+fn item_workload(item: &Item) -> Option<&'static Workload> {
     match &item.kind {
-        ItemKind::Run(run) => workload_of(&run.options).ok(),
+        ItemKind::Run(run) => resolve_workload(&run.options).ok(),
         _ => None,
     }
 }
 
 /// Returns true if there is a regular file below `dir`. Does not follow symbolic links.
-fn has_file(dir: &Path) -> bool {
+fn contains_file(dir: &Path) -> bool {
     let mut entries = dir.read_dir().into_iter().flatten().flatten();
     entries.any(|entry| {
         let kind = entry.file_type();
-        kind.is_ok_and(|kind| kind.is_file() || kind.is_dir() && has_file(&entry.path()))
+        kind.is_ok_and(|kind| kind.is_file() || kind.is_dir() && contains_file(&entry.path()))
     })
 }
 
 /// The result and the observed behavior of the correct program in one item.
 #[derive(Debug)]
 pub struct Baseline {
-    pub(super) target: Target,
+    pub(super) target: MutationTarget,
     pub(super) result: ItemResult,
     pub(super) has_peer_messages: bool,
     pub(super) has_restart: bool,
@@ -171,32 +191,34 @@ pub struct Baseline {
 }
 
 impl Baseline {
-    /// Returns the item's row of the document.
+    /// Converts the baseline to the item's row in the results document.
     #[must_use]
-    pub fn to_row(&self) -> CheckedItem {
+    pub fn to_row(&self) -> ItemCoverage {
         let blind_spots = match &self.target.item().kind {
             ItemKind::Transcript(case) => case.blind_spots(),
             _ => None,
         };
-        CheckedItem::new(&self.target.id, &self.result, blind_spots)
+        ItemCoverage::new(&self.target.id, &self.result, blind_spots)
     }
 }
 
-struct Observer<'a> {
-    watcher: &'a mut dyn GradeWatcher,
+/// Forwards grading events to `watcher`, and records whether peer messages or restarts occurred.
+struct BaselineWatcher<'a> {
+    watcher: &'a mut dyn GradeObserver,
     has_peer_messages: bool,
     has_restart: bool,
 }
 
-impl GradeWatcher for Observer<'_> {
-    fn begins(&mut self, item: &Item) {
-        self.watcher.begins(item);
+impl GradeObserver for BaselineWatcher<'_> {
+    fn on_item_start(&mut self, item: &Item) {
+        self.watcher.on_item_start(item);
     }
 
-    fn event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event) {
         match event {
-            Event::Message(message) if message.between_nodes => {
-                let service = Service::at(&message.src).or(Service::at(&message.dest));
+            Event::Message(message) if message.is_internal => {
+                let service =
+                    Service::from_address(&message.src).or(Service::from_address(&message.dest));
                 self.has_peer_messages |= service.is_none();
             }
             Event::Node(node) => {
@@ -204,10 +226,10 @@ impl GradeWatcher for Observer<'_> {
             }
             _ => {}
         }
-        self.watcher.event(event);
+        self.watcher.on_event(event);
     }
 
-    fn ends(&mut self, result: &ItemResult) {
-        self.watcher.ends(result);
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        self.watcher.on_item_finish(result);
     }
 }

@@ -1,37 +1,37 @@
-//! Validates plans that are read from a file. They may have been edited, so only consistent plans
-//! with all numbers in range are run.
+//! Validation of plans that are read from a file, which may have been edited by hand.
 
-use workloads::options::{LONGEST_MS, LONGEST_S};
+use workloads::options::{MAX_DURATION_MS, MAX_DURATION_S};
 
-use super::{ClockChange, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, validate};
+use super::{ClockSkew, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, validate_options};
 
-/// The schema that is read and written.
+/// The schema identifier of plan files.
 pub(super) const SCHEMA: &str = "splitbrain/plan/1";
 
 impl Plan {
-    /// Checks that a run can follow this plan.
+    /// Checks that the plan is consistent and can be executed.
     ///
     /// # Errors
-    /// The first contradiction or number out of range.
-    pub fn check(&self) -> Result<(), PlanError> {
+    ///
+    /// Returns the first inconsistency or out-of-range value.
+    pub fn validate(&self) -> Result<(), PlanError> {
         if self.schema != SCHEMA {
             let schema = &self.schema;
-            return Err(PlanError::Impossible(format!(
+            return Err(PlanError::Invalid(format!(
                 "unsupported format `{schema}`, expected `{SCHEMA}`"
             )));
         }
-        validate(&self.options)?;
+        validate_options(&self.options)?;
         let nodes = self.options.node_count;
         if self.node_ids != self.options.node_ids() {
             let ids = self.node_ids.len();
-            return Err(PlanError::Impossible(format!(
+            return Err(PlanError::Invalid(format!(
                 "node_ids (length {ids}) must be n0, n1, ... and match node_count ({nodes})"
             )));
         }
         for (n, fault) in self.faults.iter().enumerate() {
-            if let Some(what) = fault.impossible(nodes) {
+            if let Some(problem) = fault.validation_error(nodes) {
                 let n = n + 1;
-                return Err(PlanError::Impossible(format!("fault {n} {what}")));
+                return Err(PlanError::Invalid(format!("fault {n} {problem}")));
             }
         }
         Ok(())
@@ -39,10 +39,11 @@ impl Plan {
 }
 
 impl PlannedFault {
-    /// Why this fault cannot occur in a cluster of `nodes` nodes; `None` if it can.
-    fn impossible(&self, nodes: usize) -> Option<String> {
-        const LONGEST_NS: u64 = LONGEST_S as u64 * 1_000_000_000;
-        if self.begin_ns > self.end_ns || self.end_ns > LONGEST_NS {
+    /// Describes why this fault is invalid in a cluster of `nodes` nodes, or returns `None` if it
+    /// is valid.
+    fn validation_error(&self, nodes: usize) -> Option<String> {
+        const MAX_DURATION_NS: u64 = MAX_DURATION_S as u64 * 1_000_000_000;
+        if self.begin_ns > self.end_ns || self.end_ns > MAX_DURATION_NS {
             let (begin, end) = (self.begin_ns, self.end_ns);
             return Some(format!("has an invalid time range: {begin} ns to {end} ns"));
         }
@@ -52,30 +53,32 @@ impl PlannedFault {
                 nodes - 1
             ));
         }
-        let is_possible = match &self.action {
-            FaultAction::Links { effect, .. } => effect.is_possible(),
-            FaultAction::Skew { change, .. } => change.is_possible(),
+        let is_valid = match &self.action {
+            FaultAction::Links { effect, .. } => effect.is_valid(),
+            FaultAction::Skew { change, .. } => change.is_valid(),
             FaultAction::Kill(_) | FaultAction::Pause(_) => true,
         };
-        (!is_possible).then(|| format!("has a value that is out of range: {}", self.what))
+        (!is_valid).then(|| format!("has a value that is out of range: {}", self.what))
     }
 }
 
 impl LinkEffect {
-    fn is_possible(self) -> bool {
-        let shares = [
+    fn is_valid(self) -> bool {
+        let percentages = [
             self.loss_percent,
             self.duplicate_percent,
             self.reorder_percent,
         ];
-        shares.iter().all(|share| *share <= 100) && self.reorder_ms.max(self.delay_ms) <= LONGEST_MS
+        percentages.iter().all(|percent| *percent <= 100)
+            && self.reorder_ms.max(self.delay_ms) <= MAX_DURATION_MS
     }
 }
 
-impl ClockChange {
-    /// Clocks never run backwards, nor more than twice as fast.
-    fn is_possible(self) -> bool {
-        self.offset_ns.unsigned_abs() / 1_000_000 <= LONGEST_MS
+impl ClockSkew {
+    /// Returns true if the offset is in range, and the clock runs forward at less than twice the
+    /// normal rate.
+    fn is_valid(self) -> bool {
+        self.offset_ns.unsigned_abs() / 1_000_000 <= MAX_DURATION_MS
             && self.drift_ppm.unsigned_abs() < 1_000_000
     }
 }
@@ -89,13 +92,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_impossible_plan_is_refused() {
+    fn rejects_invalid_plans() {
         let options = RunOptions {
             nemesis: vec![Fault::Partition, Fault::Kill, Fault::Skew],
             ..RunOptions::default()
         };
-        let drawn = Plan::draw(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
-        assert_eq!(drawn.check(), Ok(()));
+        let original = Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
+        assert_eq!(original.validate(), Ok(()));
         type Edit = fn(&mut Plan);
         let edits: [(Edit, &str); 7] = [
             (
@@ -121,7 +124,7 @@ mod tests {
             ),
             (
                 |p| {
-                    let change = ClockChange {
+                    let change = ClockSkew {
                         offset_ns: i64::MIN,
                         drift_ppm: 0,
                     };
@@ -132,9 +135,9 @@ mod tests {
             ),
         ];
         for (edit, expected) in edits {
-            let mut plan = drawn.clone();
+            let mut plan = original.clone();
             edit(&mut plan);
-            let error = plan.check().expect_err(expected).to_string();
+            let error = plan.validate().expect_err(expected).to_string();
             assert!(error.contains(expected), "{error}");
         }
     }

@@ -7,33 +7,36 @@ use std::str::FromStr;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Omitted operations, by client (`c1`, `c2`, ...) and number. The j-th operation of a client in
-/// the main phase has the number j, from 0. An omitted operation is drawn but not issued, so that
-/// the others do not change.
+/// The set of omitted operations, by client (`c1`, `c2`, ...) and operation number.
+///
+/// Each client's operations in the main phase are numbered from 0. An omitted operation is still
+/// generated but not issued, so the other operations do not change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct LeftOut(BTreeMap<String, Numbers>);
+pub struct OmittedOps(BTreeMap<String, RangeSet>);
 
-impl LeftOut {
-    /// Omits all operations except these, given as (index of the client, number).
+impl OmittedOps {
+    /// Creates a set that omits every operation except those in `kept`, given as (client index,
+    /// operation number).
     #[must_use]
-    pub fn all_but(kept: &[(usize, u64)], clients: usize) -> Self {
+    pub fn all_except(kept: &[(usize, u64)], clients: usize) -> Self {
         let others = |client| {
             let numbers = kept.iter().filter(|(c, _)| *c == client).map(|(_, n)| *n);
-            (client_id(client), Numbers::all_but(numbers.collect()))
+            (client_id(client), RangeSet::all_except(numbers.collect()))
         };
         Self((0..clients).map(others).collect())
     }
 
-    /// Whether no operation is omitted.
+    /// Returns true if no operation is omitted.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.values().all(|numbers| numbers.0.is_empty())
     }
 
-    /// Number of the n-th operation that a client issues, from 0.
+    /// Returns the operation number of the `n`-th operation that `client` actually issues. Both
+    /// count from 0.
     #[must_use]
-    pub fn number_of_nth(&self, client: usize, n: u64) -> u64 {
+    pub fn nth_issued(&self, client: usize, n: u64) -> u64 {
         let mut number = n;
         for (first, last) in self.0.get(&client_id(client)).iter().flat_map(|n| &n.0) {
             if *first > number {
@@ -44,10 +47,10 @@ impl LeftOut {
         number
     }
 
-    /// Whether this operation is omitted.
+    /// Returns true if operation `number` of `client` is omitted.
     #[must_use]
     pub fn contains(&self, client: usize, number: u64) -> bool {
-        // Called for every operation, and usually nothing is omitted.
+        // Fast path: this is called for every operation, and the set is usually empty.
         !self.0.is_empty()
             && self
                 .0
@@ -56,17 +59,18 @@ impl LeftOut {
     }
 }
 
-/// The id of the client with this index.
+/// Returns the id of the client with this index. Index 0 is `c1`.
 fn client_id(client: usize) -> String {
     format!("c{}", client + 1)
 }
 
-/// Ascending ranges of numbers, written `0-17,19,22-`; the last one may be open.
+/// A set of integers as ascending inclusive ranges, formatted like `0-17,19,22-`. The last range
+/// may be unbounded.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Numbers(Vec<(u64, u64)>);
+struct RangeSet(Vec<(u64, u64)>);
 
-impl Numbers {
-    fn all_but(mut kept: Vec<u64>) -> Self {
+impl RangeSet {
+    fn all_except(mut kept: Vec<u64>) -> Self {
         kept.sort_unstable();
         kept.dedup();
         let mut ranges = Vec::new();
@@ -87,7 +91,7 @@ impl Numbers {
     }
 }
 
-impl fmt::Display for Numbers {
+impl fmt::Display for RangeSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (i, &(first, last)) in self.0.iter().enumerate() {
             let comma = if i == 0 { "" } else { "," };
@@ -101,7 +105,7 @@ impl fmt::Display for Numbers {
     }
 }
 
-impl FromStr for Numbers {
+impl FromStr for RangeSet {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -125,13 +129,13 @@ impl FromStr for Numbers {
     }
 }
 
-impl Serialize for Numbers {
+impl Serialize for RangeSet {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
 }
 
-impl<'de> Deserialize<'de> for Numbers {
+impl<'de> Deserialize<'de> for RangeSet {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         text.parse().map_err(D::Error::custom)
@@ -144,30 +148,30 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn it_is_written_as_ranges() {
-        let left_out = LeftOut::all_but(&[(0, 18), (0, 20), (0, 21), (1, 0)], 3);
+    fn serializes_as_ranges() {
+        let left_out = OmittedOps::all_except(&[(0, 18), (0, 20), (0, 21), (1, 0)], 3);
         let text = serde_json::to_string(&left_out).expect("JSON");
         assert_eq!(text, r#"{"c1":"0-17,19,22-","c2":"1-","c3":"0-"}"#);
-        let read: LeftOut = serde_json::from_str(&text).expect("the same");
+        let read: OmittedOps = serde_json::from_str(&text).expect("valid JSON");
         assert_eq!(read, left_out);
         assert!(!read.is_empty());
-        assert!(LeftOut::default().is_empty());
+        assert!(OmittedOps::default().is_empty());
     }
 
     #[test]
-    fn what_is_no_list_is_refused() {
+    fn rejects_malformed_ranges() {
         for text in ["x", "3-1", "5,4", "1-3,3", "-4"] {
-            let error = text.parse::<Numbers>().expect_err(text);
+            let error = text.parse::<RangeSet>().expect_err(text);
             assert!(error.contains("ascending"), "{error}");
         }
     }
 
     proptest! {
         #[test]
-        fn exactly_what_is_kept_is_not_left_out(
+        fn omits_exactly_the_complement_of_kept_ops(
             kept in prop::collection::vec((0..3usize, 0..20u64), 0..15),
         ) {
-            let left_out = LeftOut::all_but(&kept, 3);
+            let left_out = OmittedOps::all_except(&kept, 3);
             for client in 0..3 {
                 for number in (0..25).chain([u64::MAX]) {
                     let is_kept = kept.contains(&(client, number));
@@ -178,11 +182,11 @@ mod tests {
                 numbers.sort_unstable();
                 numbers.dedup();
                 for (n, number) in numbers.iter().enumerate() {
-                    prop_assert_eq!(left_out.number_of_nth(client, n as u64), *number);
+                    prop_assert_eq!(left_out.nth_issued(client, n as u64), *number);
                 }
             }
             let text = serde_json::to_string(&left_out).expect("JSON");
-            prop_assert_eq!(serde_json::from_str::<LeftOut>(&text).expect("the same"), left_out);
+            prop_assert_eq!(serde_json::from_str::<OmittedOps>(&text).expect("valid JSON"), left_out);
         }
     }
 }

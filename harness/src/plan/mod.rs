@@ -10,76 +10,79 @@ mod skew;
 
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
-use workloads::options::{Fault, OutOfRange};
+use workloads::options::{Fault, OutOfRangeError};
 use workloads::random::Seed;
 
-pub use left_out::LeftOut;
+pub use left_out::OmittedOps;
 pub use nemesis::{FaultAction, LinkEffect, PlannedFault};
-pub use skew::ClockChange;
+pub use skew::ClockSkew;
 
-/// The plan of a run. Operations are not listed: the j-th operation of a client is a function of
-/// the seed, the client and j (and of responses received).
+/// The plan of a run: its seed, options and fault schedule.
+///
+/// Operations are not listed. The j-th operation of a client is a function of the seed, the client,
+/// j and the responses received.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
     /// Format and version of this document.
     pub schema: String,
-    /// The version of Splitbrain that drew the plan.
+    /// The version of Splitbrain that generated the plan.
     pub version: String,
     /// The program and its arguments.
     pub bin: Vec<String>,
-    /// The seed.
+    /// The seed from which all random choices are derived.
     pub seed: Seed,
     /// Options of the run.
     pub options: RunOptions,
     /// Ids of the nodes.
     pub node_ids: Vec<String>,
-    /// All faults, ordered by beginning.
+    /// All faults, ordered by start time.
     pub faults: Vec<PlannedFault>,
     /// Operations that clients do not issue.
-    #[serde(default, skip_serializing_if = "LeftOut::is_empty")]
-    pub left_out: LeftOut,
+    #[serde(default, skip_serializing_if = "OmittedOps::is_empty")]
+    pub left_out: OmittedOps,
 }
 
-/// Why there is no valid plan.
+/// An error from generating or validating a plan.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum PlanError {
-    /// A fault between nodes in a run with a single node.
+    /// A network fault was requested for a run with a single node.
     #[error(
         "`--nemesis {fault}` affects messages between nodes and needs at least 2 nodes, but this \
          run has {nodes}. Raise --node-count, or remove {fault}."
     )]
-    Alone {
+    TooFewNodes {
         /// The fault.
         fault: Fault,
         /// Number of nodes.
         nodes: usize,
     },
-    /// Clock skew in a run in real time.
+    /// Clock skew was requested for a real-time run.
     #[error(
-        "`--nemesis skew` requires virtual time, but this run would use real time: {why}. Remove \
+        "`--nemesis skew` requires virtual time, but this run would use real time: {reason}. Remove \
          skew, or run `splitbrain doctor` to check for virtual time support."
     )]
     SkewInRealTime {
-        /// Why the run is not in virtual time.
-        why: String,
+        /// The reason why virtual time is not used.
+        reason: String,
     },
-    /// An option out of range.
+    /// An option is out of range.
     #[error(transparent)]
-    OutOfRange(#[from] OutOfRange),
-    /// A plan that contradicts itself, for instance after it was edited.
+    OutOfRange(#[from] OutOfRangeError),
+    /// The plan is inconsistent, for example because it was edited by hand.
     #[error("{0}")]
-    Impossible(String),
+    Invalid(String),
 }
 
 impl Plan {
-    /// Draws the plan of a run.
+    /// Generates the plan of a run deterministically from `seed`.
     ///
     /// # Errors
-    /// If the options contradict each other or request a fault without effect.
-    pub fn draw(bin: Vec<String>, seed: Seed, options: RunOptions) -> Result<Self, PlanError> {
-        validate(&options)?;
+    ///
+    /// Fails if the options are invalid, or request a network fault for a single node.
+    pub fn generate(bin: Vec<String>, seed: Seed, options: RunOptions) -> Result<Self, PlanError> {
+        validate_options(&options)?;
         let node_ids = options.node_ids();
-        let faults = nemesis::schedule(seed, &options);
+        let faults = nemesis::generate_schedule(seed, &options);
         Ok(Self {
             schema: check::SCHEMA.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -88,45 +91,44 @@ impl Plan {
             options,
             node_ids,
             faults,
-            left_out: LeftOut::default(),
+            left_out: OmittedOps::default(),
         })
     }
 
-    /// How threads are scheduled in virtual time.
+    /// Returns the thread scheduling policy for virtual time.
     #[must_use]
-    pub fn schedule(&self) -> vtime::Schedule {
+    pub fn thread_schedule(&self) -> vtime::SchedulingPolicy {
         match self.options.explore {
-            None => vtime::Schedule::Fair,
-            Some(yield_one_in) => vtime::Schedule::Explore {
-                seed: self.seed.stream("schedule").bits(),
+            None => vtime::SchedulingPolicy::Fair,
+            Some(yield_one_in) => vtime::SchedulingPolicy::Explore {
+                seed: self.seed.stream("schedule").next_u64(),
                 yield_one_in,
             },
         }
     }
 }
 
-/// Rejects options that need virtual time; `why` is the reason why the run is in real time.
+/// Checks that `options` can be used in real time. The error quotes `reason`, which explains why
+/// virtual time is not used.
 ///
 /// # Errors
-/// If the nemesis skews clocks.
-pub(crate) fn refuse_what_needs_virtual_time(
-    options: &RunOptions,
-    why: &str,
-) -> Result<(), PlanError> {
+///
+/// Fails if the nemesis includes clock skew.
+pub(crate) fn validate_for_real_time(options: &RunOptions, reason: &str) -> Result<(), PlanError> {
     if options.nemesis.contains(&Fault::Skew) {
-        let why = why.to_owned();
-        return Err(PlanError::SkewInRealTime { why });
+        let reason = reason.to_owned();
+        return Err(PlanError::SkewInRealTime { reason });
     }
     Ok(())
 }
 
-fn validate(options: &RunOptions) -> Result<(), PlanError> {
-    options.check()?;
+fn validate_options(options: &RunOptions) -> Result<(), PlanError> {
+    options.validate()?;
     for &fault in &options.nemesis {
         match fault {
             Fault::Kill | Fault::Pause | Fault::Skew => {}
             _ if options.node_count < 2 => {
-                return Err(PlanError::Alone {
+                return Err(PlanError::TooFewNodes {
                     fault,
                     nodes: options.node_count,
                 });
@@ -149,50 +151,50 @@ mod tests {
         }
     }
 
-    fn draw(options: RunOptions) -> Result<Plan, PlanError> {
-        Plan::draw(vec!["./node".to_owned()], Seed(1), options)
+    fn generate(options: RunOptions) -> Result<Plan, PlanError> {
+        Plan::generate(vec!["./node".to_owned()], Seed(1), options)
     }
 
     #[test]
-    fn the_same_seed_draws_the_same_plan_and_another_seed_another() {
+    fn plan_is_determined_by_seed() {
         let all = [Fault::Partition, Fault::Kill, Fault::Loss];
-        let one = draw(options(5, &all)).expect("a plan");
-        assert_eq!(one, draw(options(5, &all)).expect("a plan"));
-        let other = Plan::draw(one.bin.clone(), Seed(2), one.options.clone()).expect("a plan");
+        let one = generate(options(5, &all)).expect("a plan");
+        assert_eq!(one, generate(options(5, &all)).expect("a plan"));
+        let other = Plan::generate(one.bin.clone(), Seed(2), one.options.clone()).expect("a plan");
         assert_ne!(one.faults, other.faults);
     }
 
     #[test]
-    fn a_plan_survives_its_file() {
+    fn plan_round_trips_through_json() {
         let plan =
-            draw(options(5, &[Fault::Partition, Fault::Delay, Fault::Skew])).expect("a plan");
+            generate(options(5, &[Fault::Partition, Fault::Delay, Fault::Skew])).expect("a plan");
         let text = serde_json::to_string(&plan).expect("JSON");
         assert_eq!(serde_json::from_str::<Plan>(&text).expect("a plan"), plan);
     }
 
     #[test]
-    fn a_fault_that_would_do_nothing_is_refused() {
-        let error = draw(options(1, &[Fault::Partition])).expect_err("nobody to separate");
+    fn rejects_network_fault_with_single_node() {
+        let error = generate(options(1, &[Fault::Partition])).expect_err("one node has no links");
         assert_eq!(
             error,
-            PlanError::Alone {
+            PlanError::TooFewNodes {
                 fault: Fault::Partition,
                 nodes: 1
             }
         );
-        assert!(draw(options(1, &[Fault::Kill])).is_ok());
+        assert!(generate(options(1, &[Fault::Kill])).is_ok());
     }
 
     #[test]
-    fn skew_is_refused_where_clocks_are_the_machines() {
+    fn rejects_skew_in_real_time() {
         let skew = options(1, &[Fault::Skew]);
-        assert!(draw(skew.clone()).is_ok());
-        let refused = refuse_what_needs_virtual_time(&skew, "ptrace is denied");
-        let text = refused.expect_err("real time").to_string();
+        assert!(generate(skew.clone()).is_ok());
+        let result = validate_for_real_time(&skew, "ptrace is denied");
+        let text = result.expect_err("real time").to_string();
         assert!(
             text.contains("real time: ptrace is denied. Remove skew"),
             "{text}"
         );
-        assert!(refuse_what_needs_virtual_time(&options(1, &[Fault::Kill]), "").is_ok());
+        assert!(validate_for_real_time(&options(1, &[Fault::Kill]), "").is_ok());
     }
 }

@@ -1,7 +1,7 @@
-//! Names of nodes and links in descriptions.
+//! Formats lists of nodes and links for fault descriptions.
 
-/// Node ids, such as `n0 n3`.
-pub(super) fn node_names(nodes: &[usize]) -> String {
+/// Formats node indexes as ids, such as `n0 n3`.
+pub(super) fn format_nodes(nodes: &[usize]) -> String {
     nodes
         .iter()
         .map(|i| format!("n{i}"))
@@ -9,8 +9,8 @@ pub(super) fn node_names(nodes: &[usize]) -> String {
         .join(" ")
 }
 
-/// Directed links, such as `n0>n1 n2>n0`.
-pub(super) fn arrows(links: &[(usize, usize)]) -> String {
+/// Formats directed links, such as `n0>n1 n2>n0`.
+pub(super) fn format_links(links: &[(usize, usize)]) -> String {
     links
         .iter()
         .map(|(a, b)| format!("n{a}>n{b}"))

@@ -1,33 +1,33 @@
-//! The fault schedule of the nemesis: windows of each requested kind, drawn from its own stream.
+//! Generates the nemesis's fault schedule. Each fault kind is sampled from its own random stream.
 
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::options::Fault;
-use workloads::random::{Seed, Stream};
+use workloads::random::{RandomStream, Seed};
 
-use super::names::{arrows, node_names};
+use super::names::{format_links, format_nodes};
 use super::partition;
-use super::skew::ClockChange;
+use super::skew::ClockSkew;
 
-/// One fault with its window, in nanoseconds since operations began.
+/// A fault and its time window, in nanoseconds since the start of the main phase.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PlannedFault {
-    /// When it begins.
+    /// The time at which the fault is injected.
     pub begin_ns: u64,
-    /// When it is healed.
+    /// The time at which the fault is healed.
     pub end_ns: u64,
     /// Kind of the fault.
     pub fault: Fault,
     /// Description for reports.
     pub what: String,
-    /// What it does.
+    /// The effect of the fault.
     pub action: FaultAction,
 }
 
-/// What a fault does during its window.
+/// The effect of a fault during its time window.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum FaultAction {
-    /// Disturbs messages on these directed links (from, to).
+    /// Applies an effect to the messages on these directed links (from, to).
     #[serde(rename = "links")]
     Links {
         /// The links, as pairs of node indexes.
@@ -47,12 +47,12 @@ pub enum FaultAction {
         /// The nodes.
         nodes: Vec<usize>,
         /// The skew of their clocks.
-        change: ClockChange,
+        change: ClockSkew,
     },
 }
 
 impl FaultAction {
-    /// The affected nodes, ascending.
+    /// Returns the indexes of the affected nodes, in ascending order.
     #[must_use]
     pub fn nodes(&self) -> Vec<usize> {
         let mut nodes: Vec<usize> = match self {
@@ -65,7 +65,8 @@ impl FaultAction {
     }
 }
 
-/// Effect of a link on its messages. Probabilities are whole percentages so that plans stay exact.
+/// The effect of a faulty link on its messages. Probabilities are integer percentages so that plans
+/// serialize exactly.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkEffect {
     /// All messages are lost.
@@ -83,9 +84,9 @@ pub struct LinkEffect {
 }
 
 impl LinkEffect {
-    /// Combines two simultaneous faults on one link: the stronger of each effect.
+    /// Combines two simultaneous faults on one link by taking the maximum of each effect.
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub fn combine(self, other: Self) -> Self {
         Self {
             cut: self.cut || other.cut,
             loss_percent: self.loss_percent.max(other.loss_percent),
@@ -97,125 +98,126 @@ impl LinkEffect {
     }
 }
 
-const SECOND_NS: f64 = 1e9;
+const NANOS_PER_SEC: f64 = 1e9;
 
-/// Draws the windows of all kinds, ordered by beginning.
+/// Generates the fault windows of all requested kinds, ordered by start time.
 ///
-/// The mean length of a window and of the gaps between windows is the nemesis interval, but at most
-/// a quarter of the run, so that every kind acts at least once and has time to take effect and to
-/// be healed. All windows end with the run's main phase at the latest.
-pub(super) fn schedule(seed: Seed, options: &RunOptions) -> Vec<PlannedFault> {
-    let end_ns = options.time_limit * SECOND_NS;
-    let mean_ns = (options.nemesis_interval * SECOND_NS).min(end_ns / 4.0);
+/// Windows and the gaps between them have a mean length of the nemesis interval, capped at a
+/// quarter of the run. The cap ensures that every kind is injected at least once, and has time to
+/// take effect and to be healed. All windows end by the end of the main phase.
+pub(super) fn generate_schedule(seed: Seed, options: &RunOptions) -> Vec<PlannedFault> {
+    let end_ns = options.time_limit * NANOS_PER_SEC;
+    let mean_ns = (options.nemesis_interval * NANOS_PER_SEC).min(end_ns / 4.0);
     let mut kinds = options.nemesis.clone();
     kinds.sort_unstable();
     kinds.dedup();
     let mut all = Vec::new();
     for fault in kinds {
         let mut random = seed.stream(&format!("faults/{fault}"));
-        // Many writes and reads on both sides of one long cut give a side channel away.
+        // Isolation is one long partition, because many reads and writes on both sides of it expose
+        // out-of-band communication.
         let is_once = fault == Fault::Isolate;
         let mut at_ns = if is_once {
             end_ns / 4.0
         } else {
-            random.unit() * mean_ns
+            random.next_f64() * mean_ns
         };
         while at_ns < end_ns * if is_once { 0.5 } else { 0.95 } {
             let length_ns = if is_once {
                 end_ns / 2.0
             } else {
-                (0.5 + random.unit()) * mean_ns
+                (0.5 + random.next_f64()) * mean_ns
             };
             let until_ns = (at_ns + length_ns).min(end_ns);
-            let (what, action) = draw(fault, options.node_count, &mut random);
+            let (description, action) = sample_action(fault, options.node_count, &mut random);
             all.push(PlannedFault {
                 begin_ns: at_ns as u64,
                 end_ns: until_ns as u64,
                 fault,
-                what,
+                what: description,
                 action,
             });
-            at_ns = until_ns + (0.5 + random.unit()) * mean_ns;
+            at_ns = until_ns + (0.5 + random.next_f64()) * mean_ns;
         }
     }
     all.sort_by_key(|f| (f.begin_ns, f.fault));
     all
 }
 
-fn draw(fault: Fault, nodes: usize, random: &mut Stream) -> (String, FaultAction) {
+fn sample_action(fault: Fault, nodes: usize, random: &mut RandomStream) -> (String, FaultAction) {
     match fault {
         Fault::Partition | Fault::Isolate => {
-            let drawn = match fault {
-                Fault::Isolate => partition::isolate(nodes, random),
-                _ => partition::draw(nodes, random),
+            let sampled = match fault {
+                Fault::Isolate => partition::isolate_one(nodes, random),
+                _ => partition::sample(nodes, random),
             };
             let effect = LinkEffect {
                 cut: true,
                 ..LinkEffect::default()
             };
             (
-                drawn.name,
+                sampled.name,
                 FaultAction::Links {
-                    links: drawn.cut,
+                    links: sampled.cut,
                     effect,
                 },
             )
         }
         Fault::Oneway => {
-            let links = one_way_links(nodes, random);
+            let links = sample_one_way_links(nodes, random);
             let effect = LinkEffect {
                 cut: true,
                 ..LinkEffect::default()
             };
             (
-                format!("nothing passes {}", arrows(&links)),
+                format!("nothing passes {}", format_links(&links)),
                 FaultAction::Links { links, effect },
             )
         }
         Fault::Loss => {
             let percent = random.between(10, 50);
-            on_all_links(nodes, format!("{percent}% of messages lost"), |e| {
+            fault_on_all_links(nodes, format!("{percent}% of messages lost"), |e| {
                 e.loss_percent = percent;
             })
         }
         Fault::Duplicate => {
             let percent = random.between(20, 60);
-            let what = format!("{percent}% of messages arrive twice");
-            on_all_links(nodes, what, |e| e.duplicate_percent = percent)
+            let description = format!("{percent}% of messages arrive twice");
+            fault_on_all_links(nodes, description, |e| e.duplicate_percent = percent)
         }
         Fault::Reorder => {
             let (percent, ms) = (random.between(20, 60), random.between(20, 200));
-            let what = format!("{percent}% of messages held back by up to {ms} ms");
-            on_all_links(nodes, what, |e| {
+            let description = format!("{percent}% of messages held back by up to {ms} ms");
+            fault_on_all_links(nodes, description, |e| {
                 (e.reorder_percent, e.reorder_ms) = (percent, ms);
             })
         }
-        Fault::Delay => slower_links(nodes, random),
+        Fault::Delay => sample_delay(nodes, random),
         Fault::Kill => {
-            let victims = victims(nodes, random);
-            (node_names(&victims), FaultAction::Kill(victims))
+            let victims = sample_victims(nodes, random);
+            (format_nodes(&victims), FaultAction::Kill(victims))
         }
         Fault::Pause => {
-            let victims = victims(nodes, random);
-            (node_names(&victims), FaultAction::Pause(victims))
+            let victims = sample_victims(nodes, random);
+            (format_nodes(&victims), FaultAction::Pause(victims))
         }
         Fault::Skew => {
-            let (nodes, change) = (victims(nodes, random), ClockChange::draw(random));
-            let what = change.describe(&nodes);
-            (what, FaultAction::Skew { nodes, change })
+            let (nodes, change) = (sample_victims(nodes, random), ClockSkew::sample(random));
+            let description = change.describe(&nodes);
+            (description, FaultAction::Skew { nodes, change })
         }
     }
 }
 
-fn on_all_links(
+fn fault_on_all_links(
     nodes: usize,
-    what: String,
+    description: String,
     set: impl FnOnce(&mut LinkEffect),
 ) -> (String, FaultAction) {
     let mut effect = LinkEffect::default();
     set(&mut effect);
     (
-        what,
+        description,
         FaultAction::Links {
             links: all_links(nodes),
             effect,
@@ -223,8 +225,8 @@ fn on_all_links(
     )
 }
 
-/// Delays messages on half of all links.
-fn slower_links(nodes: usize, random: &mut Stream) -> (String, FaultAction) {
+/// Samples a fault that delays messages on half of all links.
+fn sample_delay(nodes: usize, random: &mut RandomStream) -> (String, FaultAction) {
     let ms = random.between(50, 500);
     let mut links = all_links(nodes);
     random.shuffle(&mut links);
@@ -234,8 +236,8 @@ fn slower_links(nodes: usize, random: &mut Stream) -> (String, FaultAction) {
         delay_ms: ms,
         ..LinkEffect::default()
     };
-    let what = format!("{} links slower by {ms} ms", links.len());
-    (what, FaultAction::Links { links, effect })
+    let description = format!("{} links slower by {ms} ms", links.len());
+    (description, FaultAction::Links { links, effect })
 }
 
 fn all_links(nodes: usize) -> Vec<(usize, usize)> {
@@ -244,8 +246,9 @@ fn all_links(nodes: usize) -> Vec<(usize, usize)> {
         .collect()
 }
 
-/// Directed links to cut: one direction of at most half of the pairs of nodes.
-fn one_way_links(nodes: usize, random: &mut Stream) -> Vec<(usize, usize)> {
+/// Samples directed links to cut: one direction each for up to half of the node pairs, and for at
+/// least one pair.
+fn sample_one_way_links(nodes: usize, random: &mut RandomStream) -> Vec<(usize, usize)> {
     let mut pairs: Vec<(usize, usize)> = (0..nodes)
         .flat_map(|a| (a + 1..nodes).map(move |b| (a, b)))
         .collect();
@@ -253,14 +256,20 @@ fn one_way_links(nodes: usize, random: &mut Stream) -> Vec<(usize, usize)> {
     let count = random.between(1, (pairs.len() as u64 / 2).max(1)) as usize;
     let mut links: Vec<(usize, usize)> = pairs[..count]
         .iter()
-        .map(|&(a, b)| if random.chance(1, 2) { (a, b) } else { (b, a) })
+        .map(|&(a, b)| {
+            if random.random_ratio(1, 2) {
+                (a, b)
+            } else {
+                (b, a)
+            }
+        })
         .collect();
     links.sort_unstable();
     links
 }
 
-/// One node, or up to a minority of them.
-fn victims(nodes: usize, random: &mut Stream) -> Vec<usize> {
+/// Samples the nodes that a fault targets: at least one, and otherwise at most a minority.
+fn sample_victims(nodes: usize, random: &mut RandomStream) -> Vec<usize> {
     let max = (nodes.saturating_sub(1) / 2).max(1) as u64;
     let mut order: Vec<usize> = (0..nodes).collect();
     random.shuffle(&mut order);
@@ -287,7 +296,7 @@ mod tests {
     ];
 
     #[test]
-    fn every_kind_acts_in_every_run_however_short_and_is_healed_by_its_end() {
+    fn every_fault_kind_is_injected_and_healed_in_time() {
         for seed in 0..50 {
             for time_limit in [0.5, 3.0, 60.0] {
                 let options = RunOptions {
@@ -295,14 +304,14 @@ mod tests {
                     time_limit,
                     ..RunOptions::default()
                 };
-                let faults = schedule(Seed(seed), &options);
+                let faults = generate_schedule(Seed(seed), &options);
                 for kind in KINDS {
                     assert!(
                         faults.iter().any(|f| f.fault == kind),
                         "{kind} {time_limit}"
                     );
                 }
-                let end_ns = (time_limit * SECOND_NS) as u64;
+                let end_ns = (time_limit * NANOS_PER_SEC) as u64;
                 assert!(
                     faults
                         .iter()
@@ -314,13 +323,13 @@ mod tests {
     }
 
     #[test]
-    fn one_more_kind_moves_nothing_of_the_others() {
+    fn fault_kinds_are_scheduled_independently() {
         let with = |nemesis: &[Fault]| {
             let options = RunOptions {
                 nemesis: nemesis.to_vec(),
                 ..RunOptions::default()
             };
-            let mut faults = schedule(Seed(9), &options);
+            let mut faults = generate_schedule(Seed(9), &options);
             faults.retain(|f| f.fault == Fault::Partition);
             faults
         };
@@ -331,18 +340,18 @@ mod tests {
     }
 
     #[test]
-    fn one_way_cuts_leave_the_way_back_open() {
+    fn one_way_cuts_keep_reverse_link_open() {
         for seed in 0..100 {
-            let links = one_way_links(5, &mut Seed(seed).stream("test"));
+            let links = sample_one_way_links(5, &mut Seed(seed).stream("test"));
             assert!(!links.is_empty());
             assert!(links.iter().all(|(a, b)| !links.contains(&(*b, *a))));
         }
     }
 
     #[test]
-    fn never_more_than_a_minority_is_killed_at_once() {
+    fn kills_at_most_a_minority() {
         for seed in 0..100 {
-            let killed = victims(5, &mut Seed(seed).stream("test"));
+            let killed = sample_victims(5, &mut Seed(seed).stream("test"));
             assert!((1..=2).contains(&killed.len()));
         }
     }

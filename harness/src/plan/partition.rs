@@ -1,25 +1,26 @@
-//! Partitions, as sets of directed links to cut. Every kind cuts at least one.
+//! Network partitions, represented as sets of directed links to cut. Every partition cuts at least
+//! one link.
 
-use workloads::random::Stream;
+use workloads::random::RandomStream;
 
 /// The kinds of partition, each with its minimum number of nodes.
-const KINDS: &[(Kind, usize)] = &[
-    (Kind::Halves, 2),
-    (Kind::One, 2),
-    (Kind::MajoritiesRing, 3),
-    (Kind::Minority, 4),
+const KINDS: &[(PartitionKind, usize)] = &[
+    (PartitionKind::Halves, 2),
+    (PartitionKind::One, 2),
+    (PartitionKind::MajoritiesRing, 3),
+    (PartitionKind::Minority, 4),
 ];
 
-/// How the nodes are partitioned.
+/// The topology of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum PartitionKind {
     /// Two groups, as equal as possible.
     Halves,
-    /// One node against the rest.
+    /// One node isolated from the rest.
     One,
-    /// Every node receives from a majority, and no two nodes from the same one.
+    /// Every node receives from a majority, but no two nodes receive from the same majority.
     MajoritiesRing,
-    /// A third, rounded down, against the rest.
+    /// Fewer than a third of the nodes, isolated from the rest.
     Minority,
 }
 
@@ -30,35 +31,38 @@ pub(crate) struct Partition {
     pub(crate) cut: Vec<(usize, usize)>,
 }
 
-/// Draws a partition of `nodes` (at least 2) nodes.
-pub(crate) fn draw(nodes: usize, random: &mut Stream) -> Partition {
-    let possible: Vec<Kind> = KINDS
+/// Samples a partition of a random kind for a cluster of `nodes` nodes, which must be at least 2.
+pub(crate) fn sample(nodes: usize, random: &mut RandomStream) -> Partition {
+    let possible: Vec<PartitionKind> = KINDS
         .iter()
-        .filter(|(_, least)| nodes >= *least)
+        .filter(|(_, min_nodes)| nodes >= *min_nodes)
         .map(|(kind, _)| *kind)
         .collect();
-    let kind = random.pick(&possible).copied().unwrap_or(Kind::One);
-    of_kind(kind, nodes, random)
+    let kind = random
+        .choose(&possible)
+        .copied()
+        .unwrap_or(PartitionKind::One);
+    sample_with_kind(kind, nodes, random)
 }
 
-/// Draws one node against the rest.
-pub(crate) fn isolate(nodes: usize, random: &mut Stream) -> Partition {
-    of_kind(Kind::One, nodes, random)
+/// Samples a partition that isolates one node from the rest.
+pub(crate) fn isolate_one(nodes: usize, random: &mut RandomStream) -> Partition {
+    sample_with_kind(PartitionKind::One, nodes, random)
 }
 
-fn of_kind(kind: Kind, nodes: usize, random: &mut Stream) -> Partition {
+fn sample_with_kind(kind: PartitionKind, nodes: usize, random: &mut RandomStream) -> Partition {
     let mut order: Vec<usize> = (0..nodes).collect();
     random.shuffle(&mut order);
     match kind {
-        Kind::Halves => separate("halves", &order, nodes / 2),
-        Kind::One => separate("one", &order, 1),
-        Kind::Minority => separate("minority", &order, (nodes - 1) / 3),
-        Kind::MajoritiesRing => ring(&order),
+        PartitionKind::Halves => split_at("halves", &order, nodes / 2),
+        PartitionKind::One => split_at("one", &order, 1),
+        PartitionKind::Minority => split_at("minority", &order, (nodes - 1) / 3),
+        PartitionKind::MajoritiesRing => majorities_ring(&order),
     }
 }
 
-/// Cuts all links between the first `size` nodes of an order and the others.
-fn separate(kind: &str, order: &[usize], size: usize) -> Partition {
+/// Cuts all links between the first `size` nodes of `order` and the rest.
+fn split_at(kind: &str, order: &[usize], size: usize) -> Partition {
     let (mut left, mut right) = (order[..size].to_vec(), order[size..].to_vec());
     left.sort_unstable();
     right.sort_unstable();
@@ -67,16 +71,17 @@ fn separate(kind: &str, order: &[usize], size: usize) -> Partition {
         .flat_map(|&a| right.iter().flat_map(move |&b| [(a, b), (b, a)]))
         .collect();
     Partition {
-        name: format!("{kind}: {} | {}", names(&left), names(&right)),
+        name: format!("{kind}: {} | {}", format_nodes(&left), format_nodes(&right)),
         cut,
     }
 }
 
-/// Places the nodes on a ring; each receives from a bare majority: itself and the nearest nodes.
+/// Arranges the nodes in a ring, so that each receives from a bare majority: itself and its nearest
+/// neighbors.
 ///
-/// With an odd majority a node receives from as many on its left as on its right and the cut is
-/// symmetric; otherwise from one more on its left.
-fn ring(order: &[usize]) -> Partition {
+/// If the size of the majority is odd, a node receives from equally many nodes on each side, and
+/// the partition is symmetric. Otherwise it receives from one more node on its left.
+fn majorities_ring(order: &[usize]) -> Partition {
     let n = order.len();
     let majority = n / 2 + 1;
     let left = majority / 2;
@@ -87,16 +92,16 @@ fn ring(order: &[usize]) -> Partition {
             cut.push((order[(position + distance) % n], order[position]));
         }
     }
-    let mut shown = order.to_vec();
-    shown.push(order[0]);
-    let path: Vec<String> = shown.iter().map(|i| format!("n{i}")).collect();
+    let mut cycle = order.to_vec();
+    cycle.push(order[0]);
+    let path: Vec<String> = cycle.iter().map(|i| format!("n{i}")).collect();
     Partition {
         name: format!("majorities ring: {}", path.join(" - ")),
         cut,
     }
 }
 
-fn names(nodes: &[usize]) -> String {
+fn format_nodes(nodes: &[usize]) -> String {
     nodes
         .iter()
         .map(|i| format!("n{i}"))
@@ -110,11 +115,11 @@ mod tests {
     use workloads::random::Seed;
 
     #[test]
-    fn every_partition_cuts_links_between_different_nodes() {
+    fn partition_cuts_links_between_distinct_nodes() {
         for nodes in 2..=9 {
             for seed in 0..200 {
                 let mut random = Seed(seed).stream("test");
-                let partition = draw(nodes, &mut random);
+                let partition = sample(nodes, &mut random);
                 assert!(!partition.cut.is_empty(), "{nodes} nodes: {partition:?}");
                 assert!(
                     partition
@@ -127,11 +132,11 @@ mod tests {
     }
 
     #[test]
-    fn on_a_ring_every_node_hears_a_bare_majority_and_no_two_the_same() {
+    fn ring_gives_each_node_a_distinct_majority() {
         for nodes in 3..=9 {
             let order: Vec<usize> = (0..nodes).collect();
-            let Partition { cut, .. } = ring(&order);
-            let heard: Vec<Vec<usize>> = (0..nodes)
+            let Partition { cut, .. } = majorities_ring(&order);
+            let senders: Vec<Vec<usize>> = (0..nodes)
                 .map(|to| {
                     (0..nodes)
                         .filter(|from| !cut.contains(&(*from, to)))
@@ -139,12 +144,12 @@ mod tests {
                 })
                 .collect();
             assert!(
-                heard.iter().all(|h| h.len() == nodes / 2 + 1),
-                "{nodes}: {heard:?}"
+                senders.iter().all(|h| h.len() == nodes / 2 + 1),
+                "{nodes}: {senders:?}"
             );
             assert!(
-                (0..nodes).all(|i| (0..i).all(|j| heard[i] != heard[j])),
-                "{nodes}: {heard:?}"
+                (0..nodes).all(|i| (0..i).all(|j| senders[i] != senders[j])),
+                "{nodes}: {senders:?}"
             );
         }
     }

@@ -1,11 +1,13 @@
-//! Reduced plans, for shrinking. Nothing is drawn again, so the remaining parts do not change.
+//! Plan reductions for shrinking. Nothing is resampled, so the remaining parts of a plan do not
+//! change.
 
 use workloads::options::LatencyDist;
 
-use super::{FaultAction, LeftOut, Plan, PlannedFault, names};
+use super::{FaultAction, OmittedOps, Plan, PlannedFault, names};
 
 impl Plan {
-    /// With these faults instead of its own.
+    /// Returns a copy with `faults` as its fault schedule. Fault kinds that no longer occur are
+    /// removed from the options.
     #[must_use]
     pub fn with_faults(&self, faults: Vec<PlannedFault>) -> Self {
         let mut plan = self.clone();
@@ -16,33 +18,38 @@ impl Plan {
         plan
     }
 
-    /// With these operations only, given as (index of the client, number).
+    /// Returns a copy that issues only the operations in `kept`, given as (client index, operation
+    /// number).
     #[must_use]
     pub fn with_operations(&self, kept: &[(usize, u64)]) -> Self {
         Self {
-            left_out: LeftOut::all_but(kept, self.options.client_count()),
+            left_out: OmittedOps::all_except(kept, self.options.client_count()),
             ..self.clone()
         }
     }
 
-    /// With a main phase of this length; faults end with it at the latest.
+    /// Returns a copy whose main phase lasts `limit_ms`. Faults that extend past the limit are
+    /// truncated or removed.
     #[must_use]
     pub fn with_time_limit_ms(&self, limit_ms: u64) -> Self {
         let end_ns = limit_ms * 1_000_000;
-        let cut = |fault: &PlannedFault| PlannedFault {
+        let truncate = |fault: &PlannedFault| PlannedFault {
             end_ns: fault.end_ns.min(end_ns),
             ..fault.clone()
         };
-        let begun = self.faults.iter().filter(|f| f.begin_ns < end_ns);
-        let mut plan = self.with_faults(begun.map(cut).collect());
+        let started = self.faults.iter().filter(|f| f.begin_ns < end_ns);
+        let mut plan = self.with_faults(started.map(truncate).collect());
         plan.options.time_limit = limit_ms as f64 / 1000.0;
         plan
     }
 
-    /// With the first `count` nodes only, at the same rate per client.
+    /// Returns a copy with only the first `count` nodes, and the same operation rate per client.
     #[must_use]
-    pub fn with_nodes(&self, count: usize) -> Self {
-        let faults = self.faults.iter().filter_map(|f| f.restricted_to(count));
+    pub fn with_node_count(&self, count: usize) -> Self {
+        let faults = self
+            .faults
+            .iter()
+            .filter_map(|f| f.restrict_to_nodes(count));
         let mut plan = self.with_faults(faults.collect());
         plan.node_ids.truncate(count);
         plan.options.node_count = count;
@@ -51,9 +58,9 @@ impl Plan {
         plan
     }
 
-    /// With at most this length of one fault.
+    /// Returns a copy in which the fault at `index` lasts at most `length_ms`.
     #[must_use]
-    pub fn with_fault_length_ms(&self, index: usize, length_ms: u64) -> Self {
+    pub fn with_max_fault_duration_ms(&self, index: usize, length_ms: u64) -> Self {
         let mut plan = self.clone();
         if let Some(fault) = plan.faults.get_mut(index) {
             fault.end_ns = fault.end_ns.min(fault.begin_ns + length_ms * 1_000_000);
@@ -61,7 +68,8 @@ impl Plan {
         plan
     }
 
-    /// With fair scheduling: threads run in the order in which they became ready.
+    /// Returns a copy with fair scheduling, where threads run in the order in which they became
+    /// ready.
     #[must_use]
     pub fn with_fair_schedule(&self) -> Self {
         let mut plan = self.clone();
@@ -69,7 +77,7 @@ impl Plan {
         plan
     }
 
-    /// With a constant latency, the mean.
+    /// Returns a copy in which every message has the mean latency.
     #[must_use]
     pub fn with_constant_latency(&self) -> Self {
         let mut plan = self.clone();
@@ -77,17 +85,17 @@ impl Plan {
         plan
     }
 
-    /// With the default latency, which is small.
+    /// Returns a copy with a constant latency of the default value, which is small.
     #[must_use]
-    pub fn with_small_latency(&self) -> Self {
+    pub fn with_default_latency(&self) -> Self {
         let mut plan = self.with_constant_latency();
         plan.options.latency = None;
         plan
     }
 
-    /// With a network that neither loses nor duplicates messages, except by faults.
+    /// Returns a copy in which only injected faults lose or duplicate messages.
     #[must_use]
-    pub fn with_no_loss(&self) -> Self {
+    pub fn with_reliable_network(&self) -> Self {
         let mut plan = self.clone();
         (plan.options.loss, plan.options.duplicate) = (0.0, 0.0);
         plan
@@ -95,14 +103,14 @@ impl Plan {
 }
 
 impl PlannedFault {
-    /// Length in milliseconds, rounded up.
+    /// Returns the duration of the fault in milliseconds, rounded up.
     #[must_use]
-    pub fn length_ms(&self) -> u64 {
+    pub fn duration_ms(&self) -> u64 {
         (self.end_ns - self.begin_ns).div_ceil(1_000_000)
     }
 
-    /// The fault restricted to the first `count` nodes; `None` if nothing of it remains.
-    fn restricted_to(&self, count: usize) -> Option<Self> {
+    /// Restricts the fault to the first `count` nodes. Returns `None` if it affects none of them.
+    fn restrict_to_nodes(&self, count: usize) -> Option<Self> {
         let action = match &self.action {
             FaultAction::Links { links, effect } => {
                 let inside = |(from, to): &&(usize, usize)| *from < count && *to < count;
@@ -111,39 +119,39 @@ impl PlannedFault {
                     effect: *effect,
                 }
             }
-            FaultAction::Kill(nodes) => FaultAction::Kill(below(nodes, count)),
-            FaultAction::Pause(nodes) => FaultAction::Pause(below(nodes, count)),
+            FaultAction::Kill(nodes) => FaultAction::Kill(nodes_below(nodes, count)),
+            FaultAction::Pause(nodes) => FaultAction::Pause(nodes_below(nodes, count)),
             FaultAction::Skew { nodes, change } => FaultAction::Skew {
-                nodes: below(nodes, count),
+                nodes: nodes_below(nodes, count),
                 change: *change,
             },
         };
         let is_effective = !action.nodes().is_empty();
         is_effective.then(|| Self {
-            what: self.described_as(&action),
+            what: self.describe_reduced(&action),
             action,
             ..self.clone()
         })
     }
 
-    /// Description of the fault when it is reduced to `action`.
-    fn described_as(&self, action: &FaultAction) -> String {
+    /// Returns the description of the fault after its action is reduced to `action`.
+    fn describe_reduced(&self, action: &FaultAction) -> String {
         match action {
             _ if *action == self.action => self.what.clone(),
             FaultAction::Links { links, effect } if effect.cut => {
-                format!("nothing passes {}", names::arrows(links))
+                format!("nothing passes {}", names::format_links(links))
             }
             FaultAction::Links { links, effect } if effect.delay_ms > 0 => {
                 format!("{} links slower by {} ms", links.len(), effect.delay_ms)
             }
             FaultAction::Links { .. } => self.what.clone(),
-            FaultAction::Kill(nodes) | FaultAction::Pause(nodes) => names::node_names(nodes),
+            FaultAction::Kill(nodes) | FaultAction::Pause(nodes) => names::format_nodes(nodes),
             FaultAction::Skew { nodes, change } => change.describe(nodes),
         }
     }
 }
 
-fn below(nodes: &[usize], count: usize) -> Vec<usize> {
+fn nodes_below(nodes: &[usize], count: usize) -> Vec<usize> {
     nodes.iter().copied().filter(|n| *n < count).collect()
 }
 
@@ -167,27 +175,27 @@ mod tests {
             time_limit: 60.0,
             ..RunOptions::default()
         };
-        Plan::draw(vec!["./node".to_owned()], Seed(3), options).expect("a plan")
+        Plan::generate(vec!["./node".to_owned()], Seed(3), options).expect("a plan")
     }
 
     #[test]
-    fn what_is_not_taken_away_stays_as_it_was() {
+    fn removing_nodes_preserves_remaining_faults() {
         let plan = plan();
         for count in 1..=5 {
-            let fewer = plan.with_nodes(count);
+            let fewer = plan.with_node_count(count);
             assert_eq!(fewer.node_ids, plan.node_ids[..count]);
             assert!((fewer.options.rate - count as f64).abs() < 1e-9);
             for fault in &fewer.faults {
                 assert!(fault.action.nodes().iter().all(|n| *n < count));
                 let same =
                     |f: &&PlannedFault| f.begin_ns == fault.begin_ns && f.fault == fault.fault;
-                let before = plan.faults.iter().find(same).expect("one of the plan's");
+                let before = plan.faults.iter().find(same).expect("an original fault");
                 assert_eq!(before.end_ns, fault.end_ns);
             }
         }
-        assert_eq!(plan.with_nodes(5), plan);
+        assert_eq!(plan.with_node_count(5), plan);
         assert!(
-            plan.with_nodes(1)
+            plan.with_node_count(1)
                 .faults
                 .iter()
                 .all(|f| matches!(f.fault, Fault::Kill | Fault::Skew))
@@ -195,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shorter_run_ends_its_faults() {
+    fn shorter_time_limit_truncates_faults() {
         let plan = plan().with_time_limit_ms(20_500);
         assert!((plan.options.time_limit - 20.5).abs() < 1e-9);
         assert!(!plan.faults.is_empty());
@@ -207,25 +215,25 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_described_without_the_nodes_that_are_gone() {
+    fn description_omits_removed_nodes() {
         let plan = plan();
-        let described = |count: usize| -> Vec<String> {
-            let faults = plan.with_nodes(count).faults;
+        let descriptions = |count: usize| -> Vec<String> {
+            let faults = plan.with_node_count(count).faults;
             faults.into_iter().map(|f| f.what).collect()
         };
-        for what in described(2) {
-            let gone = ["n2", "n3", "n4"].iter().any(|n| what.contains(n));
-            assert!(!gone, "{what}");
+        for description in descriptions(2) {
+            let names_removed_node = ["n2", "n3", "n4"].iter().any(|n| description.contains(n));
+            assert!(!names_removed_node, "{description}");
         }
         assert!(
-            described(2).contains(&"nothing passes n1>n0 n0>n1".to_owned()),
+            descriptions(2).contains(&"nothing passes n1>n0 n0>n1".to_owned()),
             "{:?}",
-            described(2)
+            descriptions(2)
         );
     }
 
     #[test]
-    fn kinds_of_faults_that_are_gone_are_no_longer_asked_for() {
+    fn unused_fault_kinds_are_removed_from_options() {
         let mut faults = plan().faults;
         faults.retain(|f| f.fault == Fault::Kill);
         assert_eq!(plan().with_faults(faults).options.nemesis, [Fault::Kill]);

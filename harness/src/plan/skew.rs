@@ -1,29 +1,29 @@
-//! Clock skew, a fault of the nemesis.
+//! The clock skew fault.
 
 use serde::{Deserialize, Serialize};
-use workloads::random::Stream;
+use workloads::random::RandomStream;
 
-use super::names::node_names;
+use super::names::format_nodes;
 
-/// Skew of a node's clocks; none by default.
+/// The skew of a node's clocks. The default is no skew.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClockChange {
-    /// Offset of its wall clock.
+pub struct ClockSkew {
+    /// Offset of the wall clock, in nanoseconds.
     pub offset_ns: i64,
-    /// Drift of all its clocks, in microseconds per second. At the end of the fault the wall clock
-    /// is corrected; a clock that counts from the machine's start keeps the difference.
+    /// Drift of all clocks, in microseconds per second. When the fault is healed, the wall clock is
+    /// corrected, but monotonic clocks keep the accumulated difference.
     pub drift_ppm: i64,
 }
 
-impl ClockChange {
-    /// Either an offset of the wall clock of up to five seconds, or a drift of up to 5 %, in either
+impl ClockSkew {
+    /// Samples either a wall clock offset of up to five seconds or a drift of up to 5%, in either
     /// direction.
-    pub(super) fn draw(random: &mut Stream) -> Self {
-        let jumps = random.chance(1, 2);
-        let sign = if random.chance(1, 2) { 1 } else { -1 };
+    pub(super) fn sample(random: &mut RandomStream) -> Self {
+        let is_offset = random.random_ratio(1, 2);
+        let sign = if random.random_ratio(1, 2) { 1 } else { -1 };
         let ms = random.between(100, 5_000) as i64;
         let per_mille = random.between(5, 50) as i64;
-        if jumps {
+        if is_offset {
             Self {
                 offset_ns: sign * ms * 1_000_000,
                 drift_ppm: 0,
@@ -36,9 +36,9 @@ impl ClockChange {
         }
     }
 
-    /// Description for reports.
+    /// Describes this skew on `nodes` for reports.
     pub(super) fn describe(self, nodes: &[usize]) -> String {
-        let names = node_names(nodes);
+        let names = format_nodes(nodes);
         if self.drift_ppm == 0 {
             let ms = self.offset_ns / 1_000_000;
             let how = if ms > 0 { "ahead" } else { "behind" };
@@ -57,13 +57,13 @@ mod tests {
     use workloads::random::Seed;
 
     #[test]
-    fn clocks_are_wrong_by_at_most_five_seconds_or_five_percent_in_either_direction() {
+    fn sampled_skew_is_bounded_in_both_directions() {
         let mut directions = std::collections::BTreeSet::new();
         for seed in 0..200 {
-            let ClockChange {
+            let ClockSkew {
                 offset_ns,
                 drift_ppm,
-            } = ClockChange::draw(&mut Seed(seed).stream("test"));
+            } = ClockSkew::sample(&mut Seed(seed).stream("test"));
             assert!((offset_ns == 0) != (drift_ppm == 0));
             assert!(offset_ns.abs() <= 5_000_000_000 && drift_ppm.abs() <= 50_000);
             directions.insert((offset_ns.signum(), drift_ppm.signum()));
@@ -72,18 +72,18 @@ mod tests {
     }
 
     #[test]
-    fn skew_is_described_in_words() {
-        let described = |offset_ns, drift_ppm| {
-            let change = ClockChange {
+    fn describes_offset_and_drift() {
+        let describe = |offset_ns, drift_ppm| {
+            let change = ClockSkew {
                 offset_ns,
                 drift_ppm,
             };
             change.describe(&[1, 3])
         };
         assert_eq!(
-            described(-1_250_000_000, 0),
+            describe(-1_250_000_000, 0),
             "wall clock 1250 ms behind at n1 n3"
         );
-        assert_eq!(described(0, 12_000), "all clocks 1.2% too fast at n1 n3");
+        assert_eq!(describe(0, 12_000), "all clocks 1.2% too fast at n1 n3");
     }
 }

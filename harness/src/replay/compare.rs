@@ -1,35 +1,35 @@
-//! Compares two journals line by line, up to the first difference and the lines before it.
+//! Compares two journals line by line, and finds the first difference and its context.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use results::run_dir::{JournalLine, JournalReader, RunDirError};
 
-use super::story::describe;
+use super::story::describe_line;
 
-/// Number of lines before a difference that are kept for each node.
+/// Number of context lines that are kept for each node or client.
 const CONTEXT_LINES: usize = 10;
 
 /// Result of comparing two journals.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Comparison {
-    /// All bytes are equal.
-    Same {
+    /// The journals are byte-for-byte identical.
+    Identical {
         /// Number of lines.
         lines: u64,
         /// Hash of all lines, `blake3:...`.
         hash: String,
         /// Whether the first journal was truncated, so that only its lines were compared.
-        cut_off: bool,
+        truncated: bool,
     },
-    /// They differ.
-    Different(Box<Divergence>),
+    /// The journals differ.
+    Diverged(Box<Divergence>),
 }
 
-/// The first difference of two journals.
+/// The first difference between two journals.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Divergence {
-    /// Line number, from 1.
+    /// The 1-based line number.
     pub line: u64,
     /// Time of the earlier of the two lines, in nanoseconds.
     pub time_ns: u64,
@@ -38,104 +38,117 @@ pub struct Divergence {
     /// Description of the line in the second journal; `None` if that journal ended.
     pub second: Option<String>,
     /// Nodes and clients named in the two lines.
-    pub about: Vec<String>,
-    /// The last lines that name any of them, equal in both journals.
-    pub before: Vec<String>,
+    pub endpoints: Vec<String>,
+    /// The most recent preceding lines that involve any of `endpoints`. These lines are identical
+    /// in both journals.
+    pub context: Vec<String>,
 }
 
-/// Compares two journals from beginning to end, in constant memory. If the first was truncated,
-/// only the lines that it has must be equal.
+/// Compares two journals line by line, keeping a bounded number of lines in memory.
+///
+/// If the first journal was truncated, only the lines that it contains are compared.
 ///
 /// # Errors
-/// If a journal cannot be read.
-pub fn compare(
+///
+/// Fails if a journal cannot be read.
+pub fn compare_journals(
     first: &mut JournalReader,
     second: &mut JournalReader,
 ) -> Result<Comparison, RunDirError> {
     let mut hasher = blake3::Hasher::new();
-    let mut recent = Recent::default();
+    let mut recent = RecentLines::default();
     for number in 1.. {
         let (ended, same) = match (first.next_line()?, second.next_line()?) {
             (Some(a), Some(b)) if a == b => {
                 hasher.update(a).update(b"\n");
-                recent.add(number, a);
+                recent.push(number, a);
                 (false, true)
             }
             (None, None) => (true, true),
             (None, Some(_)) => (true, false),
-            (a, b) => return Ok(different(number, a, b, &recent)),
+            (a, b) => return Ok(divergence_at(number, a, b, &recent)),
         };
         if !ended {
             continue;
         }
-        let cut_off = first.is_truncated();
-        if same || cut_off {
+        let truncated = first.is_truncated();
+        if same || truncated {
             let hash = format!("blake3:{}", hasher.finalize().to_hex());
             let lines = number - 1;
-            return Ok(Comparison::Same {
+            return Ok(Comparison::Identical {
                 lines,
                 hash,
-                cut_off,
+                truncated,
             });
         }
-        // The second journal has more lines: the one just read is still in its buffer.
-        return Ok(different(number, None, second.last_line(), &recent));
+        // The second journal is longer. Its extra line is still in the reader's buffer.
+        return Ok(divergence_at(number, None, second.last_line(), &recent));
     }
-    unreachable!("a journal has an end")
+    unreachable!("a journal is finite")
 }
 
-fn different(number: u64, a: Option<&[u8]>, b: Option<&[u8]>, recent: &Recent) -> Comparison {
-    let parsed = |line: Option<&[u8]>| {
-        line.and_then(|l| JournalLine::parse(l).ok().map(|p| (p.time, parties(&p))))
+fn divergence_at(
+    number: u64,
+    a: Option<&[u8]>,
+    b: Option<&[u8]>,
+    recent: &RecentLines,
+) -> Comparison {
+    let parse = |line: Option<&[u8]>| {
+        line.and_then(|l| {
+            JournalLine::parse(l)
+                .ok()
+                .map(|p| (p.time, line_endpoints(&p)))
+        })
     };
-    let (parsed_a, parsed_b) = (parsed(a), parsed(b));
+    let (parsed_a, parsed_b) = (parse(a), parse(b));
     let times = [&parsed_a, &parsed_b].into_iter().flatten().map(|p| p.0);
-    let mut about: Vec<String> = Vec::new();
+    let mut endpoints: Vec<String> = Vec::new();
     for name in [&parsed_a, &parsed_b]
         .into_iter()
         .flatten()
         .flat_map(|p| &p.1)
     {
-        if !about.contains(name) {
-            about.push(name.clone());
+        if !endpoints.contains(name) {
+            endpoints.push(name.clone());
         }
     }
-    let (mut first, mut second) = (a.map(describe), b.map(describe));
+    let (mut first, mut second) = (a.map(describe_line), b.map(describe_line));
     if first == second {
-        // The descriptions omit the difference.
+        // The descriptions hide the difference, so show the raw lines.
         let raw = |line: Option<&[u8]>| line.map(|l| String::from_utf8_lossy(l).into_owned());
         (first, second) = (raw(a), raw(b));
     }
-    Comparison::Different(Box::new(Divergence {
+    Comparison::Diverged(Box::new(Divergence {
         line: number,
         time_ns: times.min().unwrap_or_default(),
         first,
         second,
-        before: recent.about(&about),
-        about,
+        context: recent.context_for(&endpoints),
+        endpoints,
     }))
 }
 
-/// The nodes and clients that a line names: sender and receiver, or the node.
-fn parties(line: &JournalLine<'_>) -> Vec<String> {
+/// Returns the nodes and clients that a line involves: the sender and receiver, or a single node.
+fn line_endpoints(line: &JournalLine<'_>) -> Vec<String> {
     let names = [line.src.as_deref(), line.dest.as_deref()];
     names.into_iter().flatten().map(str::to_owned).collect()
 }
 
-/// The last lines that name each node and client.
+/// The most recent journal lines for each node and client.
 #[derive(Debug, Default)]
-struct Recent {
-    by_party: BTreeMap<String, VecDeque<Numbered>>,
+struct RecentLines {
+    by_endpoint: BTreeMap<String, VecDeque<NumberedLine>>,
 }
 
 /// A line with its number.
-type Numbered = (u64, Rc<[u8]>);
+type NumberedLine = (u64, Rc<[u8]>);
 
-/// Maximum number of names followed, because a program can invent names.
-const MAX_PARTIES: usize = 1000;
+/// Maximum number of endpoints to track. A program can send to arbitrary names, so the number must
+/// be bounded.
+const MAX_ENDPOINTS: usize = 1000;
 
-impl Recent {
-    fn add(&mut self, number: u64, line: &[u8]) {
+impl RecentLines {
+    fn push(&mut self, number: u64, line: &[u8]) {
         let Ok(parsed) = JournalLine::parse(line) else {
             return;
         };
@@ -144,13 +157,13 @@ impl Recent {
             .into_iter()
             .flatten()
         {
-            if !self.by_party.contains_key(name) {
-                if self.by_party.len() >= MAX_PARTIES {
+            if !self.by_endpoint.contains_key(name) {
+                if self.by_endpoint.len() >= MAX_ENDPOINTS {
                     continue;
                 }
-                self.by_party.insert(name.to_owned(), VecDeque::new());
+                self.by_endpoint.insert(name.to_owned(), VecDeque::new());
             }
-            if let Some(lines) = self.by_party.get_mut(name) {
+            if let Some(lines) = self.by_endpoint.get_mut(name) {
                 if lines.len() == CONTEXT_LINES {
                     lines.pop_front();
                 }
@@ -159,11 +172,11 @@ impl Recent {
         }
     }
 
-    /// Descriptions of the last lines that name any of these, in order.
-    fn about(&self, names: &[String]) -> Vec<String> {
+    /// Describes the most recent lines that involve any of `names`, in journal order.
+    fn context_for(&self, names: &[String]) -> Vec<String> {
         let lines = names
             .iter()
-            .filter_map(|name| self.by_party.get(name))
+            .filter_map(|name| self.by_endpoint.get(name))
             .flatten();
         let by_number: BTreeMap<u64, &Rc<[u8]>> =
             lines.map(|(number, line)| (*number, line)).collect();
@@ -171,7 +184,7 @@ impl Recent {
         by_number
             .values()
             .skip(last)
-            .map(|line| describe(line))
+            .map(|line| describe_line(line))
             .collect()
     }
 }

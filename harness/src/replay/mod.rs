@@ -1,9 +1,9 @@
-//! Compares two runs of the same plan.
+//! Replay support: opens a recorded run, and compares it with a second run of the same plan.
 //!
-//! - `compare`: two journals, line by line.
-//! - `recorded`: a recorded run, opened for a replay.
-//! - `story`: describes a line of the journal.
-//! - `report`: the outcome as text, with changes of the environment.
+//! - `compare` compares two journals line by line.
+//! - `recorded` opens a recorded run.
+//! - `describe` formats journal lines for display.
+//! - `report` formats the outcome, including changes to the environment.
 
 mod compare;
 mod recorded;
@@ -12,11 +12,11 @@ mod retest;
 mod seal;
 mod story;
 
-pub use compare::{Comparison, Divergence, compare};
-pub use recorded::{Recorded, RecordedError};
-pub use report::{Circumstances, in_a_sentence, is_same, report};
-pub use retest::Retest;
+pub use compare::{Comparison, Divergence, compare_journals};
+pub use recorded::{OpenRunError, RecordedRun};
+pub use report::{ReplayContext, format_report, format_summary, is_reproduced};
+pub use retest::RetestOutcome;
 
 #[cfg(test)]
 mod tests;
-pub(crate) use seal::seal;
+pub(crate) use seal::program_mac;

@@ -3,114 +3,118 @@
 use std::path::{Path, PathBuf};
 
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
-use results::run_dir::{PLAN, RunDirError, SCENARIO};
+use results::run_dir::{PLAN_FILE, RunDirError, SCENARIO_FILE};
 use results::{Exit, RunDir, VerdictDocument};
 use workloads::toml_file::FileErrors;
 
 use crate::plan::{Plan, PlanError};
 use crate::supervisor::Program;
 
-/// A recorded run.
+/// A run that was loaded from its run directory.
 #[derive(Debug, Clone)]
-pub struct Recorded {
-    /// Its directory.
+pub struct RecordedRun {
+    /// The run directory.
     pub directory: RunDir,
-    /// Its plan.
+    /// The validated plan.
     pub plan: Plan,
-    /// Its verdict; `None` if the run was killed before its end.
+    /// The verdict, or `None` if the run was killed before it finished.
     pub verdict: Option<VerdictDocument>,
-    /// Fingerprint of its environment; `None` if an earlier version recorded the run.
+    /// The environment fingerprint, or `None` if the run was recorded by an older version.
     pub environment: Option<EnvironmentDocument>,
 }
 
-/// Why a run cannot be opened.
+/// An error from opening a recorded run.
 #[derive(Debug, thiserror::Error)]
-pub enum RecordedError {
+pub enum OpenRunError {
     /// There is no run at this path.
     #[error("{}: no such run. Use `splitbrain list runs` to see the recorded runs", path.display())]
-    Missing {
+    NotFound {
         /// The requested path.
         path: PathBuf,
     },
-    /// Its files cannot be read.
+    /// The run directory cannot be read.
     #[error(transparent)]
     Directory(#[from] RunDirError),
-    /// The file of its workload is broken, for instance after it was edited.
+    /// The workload file is invalid, for example because it was edited.
     #[error("invalid workload file:\n\n{0}")]
     Workload(#[from] FileErrors),
-    /// A run of a cluster is in real time and cannot be replayed.
+    /// The run is a cluster run, which uses real time and cannot be replayed.
     #[error(
         "cannot replay {}: cluster runs use real time and are not deterministic. To start a new \
-         run, use `{again}`",
+         run, use `{rerun_command}`",
         path.display()
     )]
     Cluster {
-        /// Its directory.
+        /// The run directory.
         path: PathBuf,
-        /// The command that runs the same again.
-        again: String,
+        /// The command that starts a new run with the same settings.
+        rerun_command: String,
     },
-    /// Its plan contradicts itself, for instance after it was edited.
+    /// The plan is inconsistent, for example because it was edited.
     #[error("invalid plan {}: {source}", path.display())]
-    Impossible {
-        /// The file.
+    InvalidPlan {
+        /// The plan file.
         path: PathBuf,
-        /// What is wrong.
+        /// The validation error.
         source: PlanError,
     },
-    /// Its plan does not have the format of this version.
+    /// The plan file cannot be parsed by this version.
     #[error(
         "cannot parse the plan {}: {source}. The file may have been edited or created by another \
          version of Splitbrain",
         path.display()
     )]
-    Plan {
-        /// The file.
+    MalformedPlan {
+        /// The plan file.
         path: PathBuf,
-        /// Error of the parser.
+        /// The parse error.
         source: serde_json::Error,
     },
 }
 
-impl RecordedError {
-    /// The exit code for this error.
+impl OpenRunError {
+    /// Returns the exit code for this error.
     #[must_use]
-    pub fn exit(&self) -> Exit {
+    pub fn exit_code(&self) -> Exit {
         match self {
-            Self::Missing { .. } => Exit::NoInput,
-            Self::Directory(error) => error.exit(),
+            Self::NotFound { .. } => Exit::NoInput,
+            Self::Directory(error) => error.exit_code(),
             Self::Cluster { .. } => Exit::Usage,
-            Self::Plan { .. } | Self::Impossible { .. } | Self::Workload(_) => Exit::BadData,
+            Self::MalformedPlan { .. } | Self::InvalidPlan { .. } | Self::Workload(_) => {
+                Exit::BadData
+            }
         }
     }
 }
 
-impl Recorded {
-    /// Opens a run by its directory, or by a file in it (`verdict.json`).
+impl RecordedRun {
+    /// Opens a run, given its directory or a file in it, such as `verdict.json`.
     ///
     /// # Errors
-    /// If there is no such run, or its plan cannot be read.
-    pub fn open(path: &Path) -> Result<Self, RecordedError> {
-        // A link like `latest` may point elsewhere by the time the run is compared.
+    ///
+    /// Fails if the run does not exist, is a cluster run, or has unreadable or invalid files.
+    pub fn open(path: &Path) -> Result<Self, OpenRunError> {
+        // Resolve symlinks now: `latest` may point to another run by the time of the comparison.
         let Ok(real) = path.canonicalize() else {
             let path = path.to_owned();
-            return Err(RecordedError::Missing { path });
+            return Err(OpenRunError::NotFound { path });
         };
         let directory = match real.parent() {
-            Some(parent) if real.is_file() => RunDir::open(&shown(parent))?,
-            _ => RunDir::open(&shown(&real))?,
+            Some(parent) if real.is_file() => RunDir::open(&relative_to_cwd(parent))?,
+            _ => RunDir::open(&relative_to_cwd(&real))?,
         };
         let verdict = match directory.has_verdict() {
             true => Some(directory.read_verdict()?),
             false => None,
         };
-        if directory.path().join(SCENARIO).exists() {
-            return Err(RecordedError::Cluster {
+        if directory.path().join(SCENARIO_FILE).exists() {
+            return Err(OpenRunError::Cluster {
                 path: directory.path().to_owned(),
-                again: verdict.map_or("splitbrain cluster".to_owned(), |verdict| verdict.replay),
+                rerun_command: verdict
+                    .map_or("splitbrain cluster".to_owned(), |verdict| verdict.replay),
             });
         }
-        let mut plan = plan_in(&directory)?;
+        let mut plan = load_plan(&directory)?;
         if let Some(text) = directory.read_workload()? {
             workloads::load_workload(&plan.options.workload, &text)?;
             plan.options.workload_text = Some(text.into());
@@ -123,19 +127,23 @@ impl Recorded {
         })
     }
 
-    /// Checks the journal against the hash in the verdict. Without a verdict any journal passes.
+    /// Verifies the journal against the hash in the verdict. Always succeeds if there is no
+    /// verdict.
     ///
     /// # Errors
-    /// If it was changed or truncated, or cannot be read.
-    pub fn check_journal(&self) -> Result<(), RunDirError> {
+    ///
+    /// Fails if the journal was modified or truncated, or cannot be read.
+    pub fn verify_journal(&self) -> Result<(), RunDirError> {
         match &self.verdict {
-            Some(verdict) => self.directory.check_journal(verdict),
+            Some(verdict) => self.directory.verify_journal(verdict),
             None => Ok(()),
         }
     }
 
-    /// The program with its arguments. Relative paths are resolved in the directory where the run
-    /// was started if the program is still there, or else in the current one.
+    /// Returns the recorded program and its arguments.
+    ///
+    /// Relative paths are resolved against the run's original working directory if the program
+    /// still exists there, and against the current directory otherwise.
     #[must_use]
     pub fn program(&self) -> Program {
         let mut words = self.plan.bin.iter().cloned();
@@ -145,31 +153,36 @@ impl Recorded {
             ..Default::default()
         };
         // `PATH` may have changed since the run.
-        let mut files = self.environment.iter().flat_map(|there| &there.program);
+        let mut files = self
+            .environment
+            .iter()
+            .flat_map(|environment| &environment.program);
         if let Some(found) = files.find(|file| file.role == FileRole::Program)
             && program.is_bare_name()
             && Path::new(&found.path).is_file()
         {
             program.bin = found.path.clone().into();
         }
-        let there = self.environment.as_ref().map(|e| Path::new(&e.directory));
-        match there.map(|directory| program.anchored(directory)) {
+        let original_dir = self.environment.as_ref().map(|e| Path::new(&e.directory));
+        match original_dir.map(|directory| program.to_absolute(directory)) {
             Some(anchored) if anchored.bin.is_file() => anchored,
             _ => program,
         }
     }
 
-    /// Whether this user recorded it, with the program and the variables that it names.
+    /// Returns true if the run's MAC shows that the current user recorded it with this program and
+    /// these environment variables.
     #[must_use]
-    pub fn is_own(&self) -> bool {
-        self.environment.as_ref().is_some_and(|there| {
-            there.seal.is_some() && there.seal == super::seal(&self.program(), &there.variables)
+    pub fn is_recorded_by_current_user(&self) -> bool {
+        self.environment.as_ref().is_some_and(|environment| {
+            environment.seal.is_some()
+                && environment.seal == super::program_mac(&self.program(), &environment.variables)
         })
     }
 
-    /// Whether the run was in real time, so that it does not repeat exactly.
+    /// Returns true if the run used real time, and is therefore not exactly reproducible.
     #[must_use]
-    pub fn was_in_real_time(&self) -> bool {
+    pub fn is_real_time(&self) -> bool {
         match (&self.verdict, &self.environment) {
             (Some(verdict), _) => verdict.time_mode == TimeMode::Real,
             (None, Some(environment)) => environment.time == "real",
@@ -177,9 +190,10 @@ impl Recorded {
         }
     }
 
-    /// An unused directory beside this run, named by time and seed.
+    /// Returns an unused path next to this run's directory, named after the time `now` and the
+    /// seed.
     #[must_use]
-    pub fn place_beside(&self, now: &jiff::Zoned) -> PathBuf {
+    pub fn unused_sibling_path(&self, now: &jiff::Zoned) -> PathBuf {
         let parent = self.directory.path().parent().unwrap_or(Path::new("."));
         let name = format!(
             "{}-{}",
@@ -193,27 +207,28 @@ impl Recorded {
 }
 
 /// Reads the plan of a run and validates it, because the file may have been edited.
-fn plan_in(directory: &RunDir) -> Result<Plan, RecordedError> {
-    let path = || directory.path().join(PLAN);
+fn load_plan(directory: &RunDir) -> Result<Plan, OpenRunError> {
+    let path = || directory.path().join(PLAN_FILE);
     let plan = serde_json::from_str::<Plan>(&directory.read_plan()?);
-    let plan = plan.map_err(|source| RecordedError::Plan {
+    let plan = plan.map_err(|source| OpenRunError::MalformedPlan {
         path: path(),
         source,
     })?;
-    match plan.check() {
+    match plan.validate() {
         Ok(()) => Ok(plan),
-        Err(source) => Err(RecordedError::Impossible {
+        Err(source) => Err(OpenRunError::InvalidPlan {
             path: path(),
             source,
         }),
     }
 }
 
-/// The path relative to the current directory, if it is below.
-fn shown(path: &Path) -> PathBuf {
-    let here = std::env::current_dir().unwrap_or_default();
-    match path.strip_prefix(&here) {
-        Ok(below) if !below.as_os_str().is_empty() => below.to_owned(),
+/// Returns `path` relative to the current directory if it is inside that directory, and unchanged
+/// otherwise.
+fn relative_to_cwd(path: &Path) -> PathBuf {
+    let cwd = std::env::current_dir().unwrap_or_default();
+    match path.strip_prefix(&cwd) {
+        Ok(relative) if !relative.as_os_str().is_empty() => relative.to_owned(),
         _ => path.to_owned(),
     }
 }

@@ -1,106 +1,110 @@
-//! The outcome of a replay as text.
+//! Formats the outcome of a replay.
 
 use std::fmt::Write;
 
 use super::compare::{Comparison, Divergence};
-use super::retest::Retest;
-use super::story::seconds;
+use super::retest::RetestOutcome;
+use super::story::format_seconds;
 
-/// What is known of the two runs besides their journals.
+/// Information about the recorded and the replayed run, in addition to their journals.
 #[derive(Debug, Clone, Default)]
-pub struct Circumstances {
-    /// The outcome for a program that has changed since the run; `None` if it has not.
-    pub retest: Option<Retest>,
-    /// Changes of the environment since the run; `None` if the run has no fingerprint.
+pub struct ReplayContext {
+    /// The outcome of retesting, or `None` if the program has not changed since the run.
+    pub retest: Option<RetestOutcome>,
+    /// Changes to the environment since the run, or `None` if the run has no fingerprint.
     pub changes: Option<Vec<String>>,
-    /// Observations in the runs that may explain a difference.
-    pub remarks: Vec<String>,
-    /// The recorded and the new verdict, each as a sentence.
+    /// Warnings from the runs that may explain a divergence.
+    pub warnings: Vec<String>,
+    /// Summaries of the recorded verdict and the new verdict, in that order.
     pub verdicts: Option<(String, String)>,
 }
 
-impl Circumstances {
+impl ReplayContext {
     fn is_same_verdict(&self) -> bool {
         self.verdicts.as_ref().is_none_or(|(was, is)| was == is)
     }
 }
 
-/// Whether the replay reproduced the run: the same journal and the same verdict.
+/// Returns true if the replay reproduced both the journal and the verdict of the run.
 #[must_use]
-pub fn is_same(comparison: &Comparison, around: &Circumstances) -> bool {
-    matches!(comparison, Comparison::Same { .. }) && around.is_same_verdict()
+pub fn is_reproduced(comparison: &Comparison, context: &ReplayContext) -> bool {
+    matches!(comparison, Comparison::Identical { .. }) && context.is_same_verdict()
 }
 
-/// The outcome as a text of several lines.
+/// Formats the outcome of a replay as a multi-line report.
 #[must_use]
-pub fn report(comparison: &Comparison, around: &Circumstances) -> String {
-    let mut text = around.retest.map(Retest::headline).unwrap_or_default();
+pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String {
+    let mut text = context
+        .retest
+        .map(RetestOutcome::headline)
+        .unwrap_or_default();
     text += &match comparison {
-        Comparison::Same {
+        Comparison::Identical {
             lines,
             hash,
-            cut_off,
-        } => same(*lines, hash, *cut_off),
-        Comparison::Different(divergence) => different(divergence, around.retest.is_some()),
+            truncated: cut_off,
+        } => format_identical(*lines, hash, *cut_off),
+        Comparison::Diverged(divergence) => format_divergence(divergence, context.retest.is_some()),
     };
-    let same_journal = matches!(comparison, Comparison::Same { .. });
-    let same_verdict = around.is_same_verdict();
+    let same_journal = matches!(comparison, Comparison::Identical { .. });
+    let same_verdict = context.is_same_verdict();
     if !same_verdict {
-        let (was, is) = around.verdicts.clone().unwrap_or_default();
+        let (was, is) = context.verdicts.clone().unwrap_or_default();
         let _ = write!(
             text,
             "\nThe verdict differs:\n  recorded  {was}\n  replayed  {is}\n"
         );
     }
     if !same_journal || !same_verdict {
-        text.push_str(&reasons(around));
+        text.push_str(&format_possible_causes(context));
     }
     text
 }
 
-/// The comparison in a sentence or two, for a table.
+/// Summarizes the comparison in one or two sentences, for use in a table.
 #[must_use]
-pub fn in_a_sentence(comparison: &Comparison) -> String {
+pub fn format_summary(comparison: &Comparison) -> String {
     let divergence = match comparison {
-        Comparison::Same { lines, .. } => {
-            let lines = grouped(*lines);
+        Comparison::Identical { lines, .. } => {
+            let lines = format_thousands(*lines);
             return format!("A second run produced an identical journal ({lines} lines).");
         }
-        Comparison::Different(divergence) => divergence,
+        Comparison::Diverged(divergence) => divergence,
     };
-    let number = grouped(divergence.line);
-    let not_the_same = "A second run of the same plan diverged:";
-    // Time and description of the line; an unreadable line has no time.
+    let number = format_thousands(divergence.line);
+    let prefix = "A second run of the same plan diverged:";
+    // Splits a line into its time and description. An unparsable line has no time.
     let parts = |line: &str| match line.split_once("  ") {
-        Some((time, what)) => (time.to_owned(), window(what, 0).0),
-        None => (String::new(), window(line, 0).0),
+        Some((time, description)) => (time.to_owned(), excerpt(description, 0).0),
+        None => (String::new(), excerpt(line, 0).0),
     };
     let first = divergence.first.as_deref().map(parts);
     let second = divergence.second.as_deref().map(parts);
-    if let (Some((then, what)), Some((again, same))) = (&first, &second)
-        && what == same
+    if let (Some((first_time, description)), Some((second_time, second_description))) =
+        (&first, &second)
+        && description == second_description
     {
         return format!(
-            "{not_the_same} journal line {number}, `{what}`, occurred at {then} in the first run \
-             and at {again} in the second."
+            "{prefix} journal line {number}, `{description}`, occurred at {first_time} in the first run \
+             and at {second_time} in the second."
         );
     }
-    let quoted = |part: Option<(String, String)>| match part {
-        Some((_, what)) => format!("`{what}`"),
+    let quote = |part: Option<(String, String)>| match part {
+        Some((_, description)) => format!("`{description}`"),
         None => "missing".to_owned(),
     };
     format!(
-        "{not_the_same} journal line {number}, at {}, was {} in the first run and {} in the \
+        "{prefix} journal line {number}, at {}, was {} in the first run and {} in the \
          second.",
-        seconds(divergence.time_ns),
-        quoted(first),
-        quoted(second)
+        format_seconds(divergence.time_ns),
+        quote(first),
+        quote(second)
     )
 }
 
-fn same(lines: u64, hash: &str, cut_off: bool) -> String {
-    let lines = grouped(lines);
-    if cut_off {
+fn format_identical(lines: u64, hash: &str, truncated: bool) -> String {
+    let lines = format_thousands(lines);
+    if truncated {
         return format!(
             "The replay is identical up to the point where the recording ends: {lines} journal \
              lines, hash {hash}.\n"
@@ -109,31 +113,31 @@ fn same(lines: u64, hash: &str, cut_off: bool) -> String {
     format!("The replay is identical: {lines} journal lines, hash {hash}.\n")
 }
 
-fn different(divergence: &Divergence, is_expected: bool) -> String {
+fn format_divergence(divergence: &Divergence, is_expected: bool) -> String {
     let Divergence {
         line,
         time_ns,
         first,
         second,
-        about,
-        before,
+        endpoints: about,
+        context: before,
     } = divergence;
-    let surprise = if is_expected {
+    let prefix = if is_expected {
         ""
     } else {
         "The replay diverged. "
     };
     let mut text = format!(
-        "{surprise}The first difference is in journal line {}, at {}:\n\n",
-        grouped(*line),
-        seconds(*time_ns)
+        "{prefix}The first difference is in journal line {}, at {}:\n\n",
+        format_thousands(*line),
+        format_seconds(*time_ns)
     );
     let ended = "(end of journal)".to_owned();
     let first = first.clone().unwrap_or_else(|| ended.clone());
     let second = second.clone().unwrap_or(ended);
-    let at = first_difference(&first, &second);
-    let (first, column) = window(&first, at);
-    let (second, _) = window(&second, at);
+    let at = common_prefix_len(&first, &second);
+    let (first, column) = excerpt(&first, at);
+    let (second, _) = excerpt(&second, at);
     let _ = writeln!(text, "  recorded  {first}\n  replayed  {second}");
     let _ = writeln!(text, "            {}^", " ".repeat(column));
     if !before.is_empty() {
@@ -143,15 +147,15 @@ fn different(divergence: &Divergence, is_expected: bool) -> String {
             about.join(" and ")
         );
         for line in before {
-            let _ = writeln!(text, "  {}", window(line, 0).0);
+            let _ = writeln!(text, "  {}", excerpt(line, 0).0);
         }
     }
     text
 }
 
-fn reasons(around: &Circumstances) -> String {
+fn format_possible_causes(context: &ReplayContext) -> String {
     let mut text = String::new();
-    match &around.changes {
+    match &context.changes {
         None => text.push_str(
             "\nThe run has no environment.json, so changes to the environment cannot be \
              detected.\n",
@@ -167,48 +171,56 @@ fn reasons(around: &Circumstances) -> String {
             }
         }
     }
-    if !around.remarks.is_empty() {
+    if !context.warnings.is_empty() {
         text.push_str("\nWarnings from the run:\n");
-        for remark in &around.remarks {
-            let _ = writeln!(text, "  - {remark}");
+        for warning in &context.warnings {
+            let _ = writeln!(text, "  - {warning}");
         }
     }
     text
 }
 
-/// Length of the common prefix of two texts, in characters.
-fn first_difference(a: &str, b: &str) -> usize {
+/// Returns the length of the common prefix of two strings, in characters.
+fn common_prefix_len(a: &str, b: &str) -> usize {
     a.chars().zip(b.chars()).take_while(|(x, y)| x == y).count()
 }
 
-/// Maximum number of characters shown of a line.
-const WIDTH: usize = 150;
+/// Maximum number of characters to display from a line.
+const MAX_LINE_CHARS: usize = 150;
 
-/// Cuts a long text to a window around the character `at`; also returns its column there.
-fn window(text: &str, at: usize) -> (String, usize) {
+/// Shortens a long string to an excerpt around character `at`. Returns the excerpt and the column
+/// of that character in it.
+fn excerpt(text: &str, at: usize) -> (String, usize) {
     let length = text.chars().count();
-    if length <= WIDTH {
+    if length <= MAX_LINE_CHARS {
         return (text.to_owned(), at);
     }
-    // The beginning contains time and sender; keep it unless the difference is far away.
-    if at < WIDTH - 20 {
-        let shown: String = text.chars().take(WIDTH).collect();
-        return (format!("{shown} ..."), at);
+    // Keep the start of the line, which has the time and the sender.
+    if at < MAX_LINE_CHARS - 20 {
+        let visible: String = text.chars().take(MAX_LINE_CHARS).collect();
+        return (format!("{visible} ..."), at);
     }
-    const HEAD: usize = 50;
-    const BEFORE: usize = 40;
-    let head: String = text.chars().take(HEAD).collect();
-    let shown: String = text.chars().skip(at - BEFORE).take(WIDTH - HEAD).collect();
-    let more = if at - BEFORE + WIDTH - HEAD < length {
+    const HEAD_CHARS: usize = 50;
+    const CONTEXT_CHARS: usize = 40;
+    let head: String = text.chars().take(HEAD_CHARS).collect();
+    let visible: String = text
+        .chars()
+        .skip(at - CONTEXT_CHARS)
+        .take(MAX_LINE_CHARS - HEAD_CHARS)
+        .collect();
+    let more = if at - CONTEXT_CHARS + MAX_LINE_CHARS - HEAD_CHARS < length {
         " ..."
     } else {
         ""
     };
-    (format!("{head} ... {shown}{more}"), HEAD + 5 + BEFORE)
+    (
+        format!("{head} ... {visible}{more}"),
+        HEAD_CHARS + 5 + CONTEXT_CHARS,
+    )
 }
 
 /// Formats a number with commas between thousands.
-fn grouped(n: u64) -> String {
+fn format_thousands(n: u64) -> String {
     let digits = n.to_string();
     let mut text = String::new();
     for (i, digit) in digits.chars().enumerate() {

@@ -7,7 +7,7 @@ use results::VerdictDocument;
 
 /// The verdict of a changed program, compared with the recorded one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Retest {
+pub enum RetestOutcome {
     /// The run failed, and the replay passes.
     Fixed,
     /// The replay has a type of anomaly that the run had too.
@@ -22,10 +22,11 @@ pub enum Retest {
     Unknown,
 }
 
-impl Retest {
-    /// Compares two verdicts. A run that was killed has none.
+impl RetestOutcome {
+    /// Classifies the replay's verdict against the recorded one. `recorded` is `None` if the run
+    /// was killed before it had a verdict.
     #[must_use]
-    pub fn of(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Self {
+    pub fn from_verdicts(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Self {
         let failed = recorded.filter(|run| run.verdict == Verdict::Invalid);
         match (failed, replayed.verdict) {
             (_, Verdict::Unknown) => Self::Unknown,

@@ -1,4 +1,5 @@
-//! The seal of a run: a keyed hash which shows that this user has run its program before.
+//! A message authentication code (MAC) that shows that the current user has run a recorded program
+//! before.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
@@ -7,19 +8,25 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use crate::confine::state_dir;
-use crate::run::program_words;
+use crate::run::program_argv;
 use crate::supervisor::Program;
 
-/// Returns the seal of a program with its arguments, as they are found from the current directory,
-/// and of its environment variables. There is none for a user without a state directory.
-pub(crate) fn seal(program: &Program, variables: &BTreeMap<String, String>) -> Option<String> {
-    let words = program_words(&program.anchored(&std::env::current_dir().ok()?));
-    let key = key(&state_dir()?).ok()?.try_into().ok()?;
+/// Computes the keyed BLAKE3 hash of a program, its arguments and its environment variables, using
+/// the user's secret key.
+///
+/// Paths are resolved against the current directory. Returns `None` if the user has no state
+/// directory or the key cannot be loaded.
+pub(crate) fn program_mac(
+    program: &Program,
+    variables: &BTreeMap<String, String>,
+) -> Option<String> {
+    let words = program_argv(&program.to_absolute(&std::env::current_dir().ok()?));
+    let key = load_or_create_key(&state_dir()?).ok()?.try_into().ok()?;
     Some(blake3::keyed_hash(&key, &serde_json::to_vec(&(words, variables)).ok()?).to_string())
 }
 
-/// The user's key, drawn at its first use.
-fn key(dir: &Path) -> io::Result<Vec<u8>> {
+/// Reads the user's secret key from `dir`, generating it on first use.
+fn load_or_create_key(dir: &Path) -> io::Result<Vec<u8>> {
     let path = dir.join("key");
     if !path.exists() {
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
@@ -28,7 +35,7 @@ fn key(dir: &Path) -> io::Result<Vec<u8>> {
             &mut File::open("/dev/urandom")?.take(blake3::KEY_LEN as u64),
             &mut new,
         )?;
-        // Another run may have been first.
+        // A concurrent run may have created the key first. In that case, use its key.
         let _ = new.persist_noclobber(&path);
     }
     fs::read(path)

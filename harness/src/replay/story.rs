@@ -1,18 +1,22 @@
-//! Describes lines of the journal.
+//! Formats journal lines for display.
 
 use checker::run::display_text;
 use results::run_dir::{JournalEvent, JournalLine};
 
-/// Time and description of a line, or the line itself if it cannot be parsed.
-pub(super) fn describe(line: &[u8]) -> String {
+/// Returns the time and description of a journal line, or the raw line if it cannot be parsed.
+pub(super) fn describe_line(line: &[u8]) -> String {
     match JournalLine::parse(line) {
-        Ok(parsed) => format!("{}  {}", seconds(parsed.time), sentence(&parsed)),
+        Ok(parsed) => format!(
+            "{}  {}",
+            format_seconds(parsed.time),
+            describe_event(&parsed)
+        ),
         Err(_) => String::from_utf8_lossy(line).into_owned(),
     }
 }
 
-/// Formats seconds to the nanosecond, because a difference may be that small.
-pub(super) fn seconds(time_ns: u64) -> String {
+/// Formats a time as seconds with nanosecond precision, because two runs may differ by that little.
+pub(super) fn format_seconds(time_ns: u64) -> String {
     format!(
         "{}.{:09} s",
         time_ns / 1_000_000_000,
@@ -20,10 +24,10 @@ pub(super) fn seconds(time_ns: u64) -> String {
     )
 }
 
-fn sentence(line: &JournalLine<'_>) -> String {
+fn describe_event(line: &JournalLine<'_>) -> String {
     let src = line.src.as_deref().unwrap_or_default();
     let dest = line.dest.as_deref().unwrap_or_default();
-    let why = display_text(line.why.as_deref().unwrap_or_default());
+    let reason = display_text(line.why.as_deref().unwrap_or_default());
     let message = match line.id {
         Some(id) => format!("message {id}"),
         None => "a message".to_owned(),
@@ -34,8 +38,8 @@ fn sentence(line: &JournalLine<'_>) -> String {
             format!("{src} sends {message} to {dest}: {body}")
         }
         JournalEvent::Deliver => format!("{message} from {src} reaches {dest}"),
-        JournalEvent::Drop => format!("{message} from {src} to {dest} is dropped: {why}"),
-        JournalEvent::Fault => why.into_owned(),
-        JournalEvent::Node => format!("{src}: {why}"),
+        JournalEvent::Drop => format!("{message} from {src} to {dest} is dropped: {reason}"),
+        JournalEvent::Fault => reason.into_owned(),
+        JournalEvent::Node => format!("{src}: {reason}"),
     }
 }

@@ -1,4 +1,4 @@
-//! Comparisons of equal and of different journals.
+//! Tests for journal comparison and replay reports.
 
 use std::borrow::Cow;
 
@@ -8,11 +8,12 @@ use serde_json::value::RawValue;
 
 use super::*;
 
-/// A journal of 30 messages between three nodes, the last of them with this body.
-fn journal(last: &str, and_then: &[JournalLine<'_>]) -> (tempfile::TempDir, RunDir) {
-    let place = tempfile::tempdir().expect("a directory");
-    let dir = RunDir::create_at(place.path()).expect("empty");
-    let mut journal = dir.journal().expect("a journal");
+/// Writes a journal of 30 messages between three nodes, followed by `extra_lines`. The last message
+/// has the body `last`.
+fn write_journal(last: &str, extra_lines: &[JournalLine<'_>]) -> (tempfile::TempDir, RunDir) {
+    let temp_dir = tempfile::tempdir().expect("a directory");
+    let dir = RunDir::create_at(temp_dir.path()).expect("empty");
+    let mut journal = dir.create_journal().expect("a journal");
     for id in 0..30u64 {
         let body = if id == 29 {
             last.to_owned()
@@ -36,22 +37,22 @@ fn journal(last: &str, and_then: &[JournalLine<'_>]) -> (tempfile::TempDir, RunD
             .write(&message(JournalEvent::Deliver, id * 1_000_500 + 7))
             .expect("written");
     }
-    for line in and_then {
+    for line in extra_lines {
         journal.write(line).expect("written");
     }
     journal.finish().expect("finished");
-    (place, dir)
+    (temp_dir, dir)
 }
 
-fn compared(a: &RunDir, b: &RunDir) -> Comparison {
+fn compare_runs(a: &RunDir, b: &RunDir) -> Comparison {
     let mut first = a.read_journal().expect("a journal");
     let mut second = b.read_journal().expect("a journal");
-    compare(&mut first, &mut second).expect("readable")
+    compare_journals(&mut first, &mut second).expect("readable")
 }
 
 const GOSSIP: &str = r#"{"type":"gossip","ids":[29,30]}"#;
 
-fn ended() -> JournalLine<'static> {
+fn node_killed_line() -> JournalLine<'static> {
     JournalLine {
         src: Some(Cow::Borrowed("n1")),
         why: Some(Cow::Borrowed("it was killed by the nemesis")),
@@ -60,21 +61,21 @@ fn ended() -> JournalLine<'static> {
 }
 
 #[test]
-fn equal_journals_are_the_same_and_have_the_hash_of_the_file() {
-    let (_a, a) = journal(GOSSIP, &[]);
-    let (_b, b) = journal(GOSSIP, &[]);
-    let comparison = compared(&a, &b);
-    let file = a.path().join(results::run_dir::JOURNAL);
-    let hash = results::run_dir::hash_of_journal(&file).expect("a hash");
+fn identical_journals_report_file_hash() {
+    let (_a, a) = write_journal(GOSSIP, &[]);
+    let (_b, b) = write_journal(GOSSIP, &[]);
+    let comparison = compare_runs(&a, &b);
+    let file = a.path().join(results::run_dir::JOURNAL_FILE);
+    let hash = results::run_dir::hash_journal(&file).expect("a hash");
     assert_eq!(
         comparison,
-        Comparison::Same {
+        Comparison::Identical {
             lines: 60,
             hash,
-            cut_off: false
+            truncated: false
         }
     );
-    let text = report(&comparison, &Circumstances::default());
+    let text = format_report(&comparison, &ReplayContext::default());
     assert!(
         text.starts_with("The replay is identical: 60 journal lines, hash blake3:"),
         "{text}"
@@ -82,43 +83,43 @@ fn equal_journals_are_the_same_and_have_the_hash_of_the_file() {
 }
 
 #[test]
-fn the_first_difference_is_shown_with_what_led_to_it_and_what_changed() {
-    let (_a, a) = journal(GOSSIP, &[]);
-    let (_b, b) = journal(r#"{"type":"gossip","ids":[30,29]}"#, &[]);
-    let around = Circumstances {
+fn divergence_shows_context_and_changes() {
+    let (_a, a) = write_journal(GOSSIP, &[]);
+    let (_b, b) = write_journal(r#"{"type":"gossip","ids":[30,29]}"#, &[]);
+    let context = ReplayContext {
         changes: Some(vec![
             "the program changed: /home/ada/node.py was 1a1a1a1a1a1a (1234 bytes) and is now \
              abababababab (1240 bytes)"
                 .to_owned(),
         ]),
-        retest: Some(Retest::NewFailure),
-        remarks: vec![],
+        retest: Some(RetestOutcome::NewFailure),
+        warnings: vec![],
         verdicts: Some((
             "valid: all 4 checks passed".to_owned(),
             "invalid: an add is lost".to_owned(),
         )),
     };
-    insta::assert_snapshot!(report(&compared(&a, &b), &around));
+    insta::assert_snapshot!(format_report(&compare_runs(&a, &b), &context));
 }
 
 #[test]
-fn a_journal_that_goes_on_differs_in_either_direction() {
-    let (_a, short) = journal(GOSSIP, &[]);
-    let (_b, long) = journal(GOSSIP, &[ended()]);
-    let around = Circumstances {
+fn extra_line_in_either_journal_diverges() {
+    let (_a, short) = write_journal(GOSSIP, &[]);
+    let (_b, long) = write_journal(GOSSIP, &[node_killed_line()]);
+    let context = ReplayContext {
         changes: Some(vec![]),
-        remarks: vec!["n1: it spins without system calls".to_owned()],
-        ..Circumstances::default()
+        warnings: vec!["n1: it spins without system calls".to_owned()],
+        ..ReplayContext::default()
     };
-    insta::assert_snapshot!(report(&compared(&short, &long), &around));
-    let Comparison::Different(divergence) = compared(&long, &short) else {
-        panic!("one has more");
+    insta::assert_snapshot!(format_report(&compare_runs(&short, &long), &context));
+    let Comparison::Diverged(divergence) = compare_runs(&long, &short) else {
+        panic!("journals of different lengths should diverge");
     };
     assert_eq!((divergence.line, divergence.second), (61, None));
 }
 
 #[test]
-fn a_long_line_is_shown_around_the_difference() {
+fn long_line_is_excerpted_around_difference() {
     let body = |end: &str| {
         format!(
             r#"{{"type":"gossip","text":"{}{end}{}"}}"#,
@@ -126,20 +127,26 @@ fn a_long_line_is_shown_around_the_difference() {
             "y".repeat(400)
         )
     };
-    let (_a, a) = journal(&body("1"), &[]);
-    let (_b, b) = journal(&body("2"), &[]);
-    insta::assert_snapshot!(report(&compared(&a, &b), &Circumstances::default()));
+    let (_a, a) = write_journal(&body("1"), &[]);
+    let (_b, b) = write_journal(&body("2"), &[]);
+    insta::assert_snapshot!(format_report(
+        &compare_runs(&a, &b),
+        &ReplayContext::default()
+    ));
 }
 
 #[test]
-fn a_recorded_journal_that_was_cut_off_is_compared_as_far_as_it_goes() {
-    let (_a, a) = journal(GOSSIP, &[]);
-    let (_b, b) = journal(GOSSIP, &[]);
-    let file = a.path().join(results::run_dir::JOURNAL);
+fn truncated_journal_is_compared_as_prefix() {
+    let (_a, a) = write_journal(GOSSIP, &[]);
+    let (_b, b) = write_journal(GOSSIP, &[]);
+    let file = a.path().join(results::run_dir::JOURNAL_FILE);
     let bytes = std::fs::read(&file).expect("read");
     std::fs::write(&file, &bytes[..bytes.len() - 12]).expect("written");
-    let Comparison::Same { cut_off, .. } = compared(&a, &b) else {
-        panic!("what is there is the same");
+    let Comparison::Identical {
+        truncated: cut_off, ..
+    } = compare_runs(&a, &b)
+    else {
+        panic!("the truncated journal should match as a prefix");
     };
     assert!(cut_off);
 }

@@ -1,5 +1,5 @@
-//! Pages of results, with what only the harness knows: the meanings of anomalies, and the
-//! guarantees of workloads.
+//! Builds HTML reports, adding information that only the harness has: anomaly explanations and
+//! workload guarantees.
 
 mod linearization;
 
@@ -8,55 +8,58 @@ use std::path::Path;
 use checker::{History, ModelKind, Settings};
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument, ItemResult};
-use results::outcome::{Document, GRADE, Outcome};
-use results::render::{self, Links};
-use results::run_dir::{JOURNAL, REPORT, RunDirError, write_atomically, write_json};
-use results::trace::{Extent, Finding, Op, Trace};
+use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument};
+use results::render::{self, LinkBase};
+use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically, write_json};
+use results::trace::{Finding, MessageLimit, Op, Trace};
 use results::{RunDir, VerdictDocument};
 use workloads::anomaly;
 use workloads::problem::Problem;
 
-/// Number of operations of a history that its page has before and after the first violation.
-const NEAR_OPS: usize = 500;
-/// Maximum number of violations of a history on its page.
+/// Number of operations that a history report shows on each side of the first violation.
+const CONTEXT_OPS: usize = 500;
+/// Maximum number of violations in a history report.
 const MAX_FINDINGS: usize = 20;
 
-/// The page of an outcome.
+/// Renders the HTML report for an outcome.
 ///
 /// # Errors
-/// When the journal of a run is there and cannot be read.
-pub fn page(outcome: &Outcome, links: &Links) -> Result<String, RunDirError> {
+///
+/// Fails if a run's journal exists but cannot be read.
+pub fn render_html(outcome: &CommandOutcome, links: &LinkBase) -> Result<String, RunDirError> {
     Ok(match &outcome.document {
-        Document::Run(run) => render::run_page(run, &trace(&outcome.dir, run)?),
-        Document::Grade(grade) => render::grade_page(grade, links),
-        Document::Class(class) => render::class_page(class, links),
-        Document::Campaign(campaign, records) => {
-            let previous = CampaignDir(&outcome.dir).previous(&records.manifest);
+        ResultDocument::Run(run) => render::run_page(run, &load_trace(&outcome.dir, run)?),
+        ResultDocument::Grade(grade) => render::grade_page(grade, links),
+        ResultDocument::Class(class) => render::class_page(class, links),
+        ResultDocument::Campaign(campaign, records) => {
+            let previous = CampaignDir(&outcome.dir).previous_result(&records.manifest);
             render::campaign_page(campaign, records, previous.as_ref(), links)
         }
     })
 }
 
-/// Writes the page of an outcome into its directory.
+/// Writes the HTML report for an outcome to its directory.
 ///
 /// # Errors
-/// Those of the files.
-pub fn save_page(outcome: &Outcome) -> Result<(), RunDirError> {
+///
+/// Fails if the journal cannot be read or the report cannot be written.
+pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
     write_atomically(
-        &outcome.dir.join(REPORT),
-        page(outcome, &Links::default())?.as_bytes(),
+        &outcome.dir.join(REPORT_FILE),
+        render_html(outcome, &LinkBase::default())?.as_bytes(),
     )
 }
 
-/// Writes the document of a grading, its page, and those of its runs.
+/// Writes a grade document, its HTML report, and the HTML reports of its runs.
 ///
 /// # Errors
-/// Those of the files.
+///
+/// Fails if a file cannot be read or written.
 pub fn save_grade(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
-    write_json(&dir.join(GRADE), grade)?;
-    save_page(&Outcome {
+    write_json(&dir.join(GRADE_FILE), grade)?;
+    save_html(&CommandOutcome {
         dir: dir.to_owned(),
-        document: Document::Grade(grade.clone()),
+        document: ResultDocument::Grade(grade.clone()),
     })?;
     let runs = grade
         .items
@@ -64,20 +67,21 @@ pub fn save_grade(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> 
         .flat_map(ItemResult::leaves)
         .flat_map(|item| &item.runs);
     runs.chain(grade.start.as_deref())
-        .try_for_each(|run| save_page(&Outcome::of_run(run)))
+        .try_for_each(|run| save_html(&CommandOutcome::from_run(run)))
 }
 
-/// A campaign keeps only the verdict of a run that passed; its trace is empty.
-fn trace(dir: &Path, run: &VerdictDocument) -> Result<Trace, RunDirError> {
-    if !dir.join(JOURNAL).is_file() {
+/// Loads the trace of a run. The trace is empty if there is no journal, because a campaign keeps
+/// only the verdict of a passing run.
+fn load_trace(dir: &Path, run: &VerdictDocument) -> Result<Trace, RunDirError> {
+    if !dir.join(JOURNAL_FILE).is_file() {
         return Ok(Trace::default());
     }
-    let mut trace = Trace::read(&RunDir::open(dir)?, run, Extent::Page)?;
-    linearization::of_run(dir, &mut trace);
-    Ok(with_meanings(trace))
+    let mut trace = Trace::read(&RunDir::open(dir)?, run, MessageLimit::Page)?;
+    linearization::annotate_run(dir, &mut trace);
+    Ok(with_explanations(trace))
 }
 
-fn with_meanings(mut trace: Trace) -> Trace {
+fn with_explanations(mut trace: Trace) -> Trace {
     for finding in &mut trace.findings {
         let problems = Problem::ALL
             .iter()
@@ -94,9 +98,10 @@ fn with_meanings(mut trace: Trace) -> Trace {
     trace
 }
 
-/// The page of a recorded history; with its linearization if it was judged by one.
+/// Renders the HTML report for a checked history. If `model` is given, the report includes a
+/// linearization.
 #[must_use]
-pub fn history_page(
+pub fn render_history_html(
     check: &CheckDocument,
     history: &History,
     model: Option<(ModelKind, &Settings)>,
@@ -113,7 +118,7 @@ pub fn history_page(
                     .iter()
                     .rev()
                     .filter(|op| op.is_told)
-                    .take(NEAR_OPS / 10)
+                    .take(CONTEXT_OPS / 10)
                     .map(|op| op.line.into())
                     .collect(),
                 ..Finding::default()
@@ -136,21 +141,22 @@ pub fn history_page(
         .ops()
         .partition_point(|op| Some(op.call_line.into()) < last);
     let ops = history.ops().iter().enumerate();
-    let near = ops
-        .filter(|(at, op)| at.abs_diff(centre) <= NEAR_OPS || lines.contains(&op.call_line.into()));
-    let show = |value| history.values.show(value);
+    let near = ops.filter(|(at, op)| {
+        at.abs_diff(centre) <= CONTEXT_OPS || lines.contains(&op.call_line.into())
+    });
+    let show = |value| history.values.display(value);
     trace.ops.extend(near.map(|(_, op)| Op {
         line: op.call_line.into(),
-        end: (op.ret_line > 0).then_some((op.ret_line.into(), op.end)),
+        end: (op.ret_line > 0).then_some((op.ret_line.into(), op.outcome)),
         times_ns: [op.call_ns, op.ret_ns],
         process: show(history.processes[op.process as usize]),
         key: show(op.key),
         f: history.functions[usize::from(op.function)].to_string(),
-        values: [op.argument, op.answer].map(show),
+        values: [op.argument, op.response].map(show),
         ..Op::default()
     }));
     if let Some((model, settings)) = model {
-        linearization::mark(&mut trace, history, model, settings);
+        linearization::annotate(&mut trace, history, model, settings);
     }
-    render::history_page(check, Some(&with_meanings(trace)))
+    render::history_page(check, Some(&with_explanations(trace)))
 }

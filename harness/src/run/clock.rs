@@ -1,98 +1,102 @@
-//! Which clock a run has: the one asked for, or the best that this machine allows.
+//! Selects virtual or real time for a run, based on the request and on what the machine supports.
 
-use results::document::{Level, TimeMode};
+use results::document::{DeterminismLevel, TimeMode};
 use vtime::{Settings, World};
 
 use super::RunError;
-use crate::plan::{Plan, refuse_what_needs_virtual_time};
+use crate::plan::{Plan, validate_for_real_time};
 
-/// Which clock shall be used.
+/// The requested clock for a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
-pub enum Clock {
-    /// The virtual one if this machine allows it, else the real one.
+pub enum ClockMode {
+    /// Virtual time if this machine supports it, and real time otherwise.
     #[default]
     Auto,
-    /// The virtual one or none.
+    /// Virtual time. The run fails if it is not supported.
     Virtual,
-    /// The machine's.
+    /// Real time.
     Real,
 }
 
-/// Which clock will be used.
-pub(super) enum Chosen {
-    /// A world with a clock of its own.
+/// The clock that a run actually uses.
+pub(super) enum SelectedClock {
+    /// Virtual time, provided by this world.
     Virtual(Box<World>),
-    /// The machine's, and why it is not the other.
+    /// Real time, with the reason why virtual time is not used.
     Real(String),
 }
 
-/// How far a run can be trusted to repeat, and what was noticed.
+/// The determinism level of a run, and related warnings.
 #[derive(Debug, Clone)]
 pub(super) struct Reproducibility {
     pub(super) mode: TimeMode,
-    pub(super) level: Level,
-    pub(super) why_not_higher: Vec<String>,
-    pub(super) remarks: Vec<String>,
+    pub(super) level: DeterminismLevel,
+    pub(super) level_reasons: Vec<String>,
+    pub(super) warnings: Vec<String>,
     pub(super) virtual_s: Option<f64>,
 }
 
-/// Looks what is possible.
-pub(super) fn choose(clock: Clock, plan: &Plan) -> Result<Chosen, RunError> {
-    if clock == Clock::Real {
-        return real_time("requested with --time real".to_owned(), plan);
+/// Selects the clock for `plan`. Fails if virtual time is required but not available.
+pub(super) fn select_clock(clock: ClockMode, plan: &Plan) -> Result<SelectedClock, RunError> {
+    if clock == ClockMode::Real {
+        return select_real_time("requested with --time real".to_owned(), plan);
     }
     let settings = Settings {
-        seed: plan.seed.stream("entropy").bits(),
-        schedule: plan.schedule(),
-        staggers_nodes: true,
+        seed: plan.seed.stream("entropy").next_u64(),
+        schedule: plan.thread_schedule(),
+        stagger_nodes: true,
         ..Settings::default()
     };
     match World::new(settings, plan.node_ids.len()) {
-        Ok(world) => Ok(Chosen::Virtual(Box::new(world))),
-        Err(error) if clock == Clock::Virtual => Err(RunError::Clock(error)),
-        Err(error) => real_time(error.to_string(), plan),
+        Ok(world) => Ok(SelectedClock::Virtual(Box::new(world))),
+        Err(error) if clock == ClockMode::Virtual => Err(RunError::Clock(error)),
+        Err(error) => select_real_time(error.to_string(), plan),
     }
 }
 
-fn real_time(why: String, plan: &Plan) -> Result<Chosen, RunError> {
-    refuse_what_needs_virtual_time(&plan.options, &why)?;
-    Ok(Chosen::Real(why))
+fn select_real_time(reason: String, plan: &Plan) -> Result<SelectedClock, RunError> {
+    validate_for_real_time(&plan.options, &reason)?;
+    Ok(SelectedClock::Real(reason))
 }
 
 impl Reproducibility {
-    pub(super) fn in_real_time(why: String) -> Self {
+    /// Creates the value for a real-time run. `reason` explains why virtual time is not used.
+    pub(super) fn for_real_time(reason: String) -> Self {
         Self {
             mode: TimeMode::Real,
-            level: Level::Real,
-            why_not_higher: vec![why],
-            remarks: Vec::new(),
+            level: DeterminismLevel::Real,
+            level_reasons: vec![reason],
+            warnings: Vec::new(),
             virtual_s: None,
         }
     }
 
-    pub(super) fn in_virtual_time(world: &World, plan: &Plan) -> Self {
-        let (lowering, others): (Vec<_>, Vec<_>) =
-            world.ledger().remarks().partition(|remark| remark.lowers);
-        let sentence = |remark: &vtime::Remark| {
-            let who = remark.node.and_then(|node| plan.node_ids.get(node));
-            let times = match remark.count {
+    /// Creates the value for a virtual-time run from the diagnostics of its world.
+    pub(super) fn for_virtual_time(world: &World, plan: &Plan) -> Self {
+        let (nondeterministic, others): (Vec<_>, Vec<_>) = world
+            .diagnostics()
+            .iter()
+            .partition(|diagnostic| diagnostic.is_nondeterministic);
+        let describe = |diagnostic: &vtime::Diagnostic| {
+            let node_id = diagnostic.node.and_then(|node| plan.node_ids.get(node));
+            let times = match diagnostic.count {
                 1 => String::new(),
                 n => format!(" ({n} times)"),
             };
-            match who {
-                Some(id) => format!("{id}: {}{times}", remark.what),
-                None => format!("{}{times}", remark.what),
+            match node_id {
+                Some(id) => format!("{id}: {}{times}", diagnostic.message),
+                None => format!("{}{times}", diagnostic.message),
             }
         };
         Self {
             mode: TimeMode::Virtual,
-            level: match world.level() {
-                vtime::Level::Exact => Level::Exact,
-                vtime::Level::Virtual => Level::Virtual,
-                vtime::Level::Real => Level::Real,
+            level: match world.determinism() {
+                vtime::Determinism::Exact => DeterminismLevel::Exact,
+                vtime::Determinism::Virtual => DeterminismLevel::Virtual,
+                vtime::Determinism::Real => DeterminismLevel::Real,
             },
-            why_not_higher: lowering.iter().map(sentence).collect(),
-            remarks: others.iter().map(sentence).collect(),
+            level_reasons: nondeterministic.iter().map(describe).collect(),
+            warnings: others.iter().map(describe).collect(),
             virtual_s: Some(world.now_ns() as f64 / 1e9),
         }
     }

@@ -1,25 +1,26 @@
-//! The command line that does a run again.
+//! Builds the shell commands that reproduce a run.
 
 use std::path::Path;
 
-use results::run_dir::WORKLOAD;
+use results::run_dir::WORKLOAD_FILE;
 use serde_json::Value;
 use workloads::random::Seed;
-use workloads::{RunOptions, workload_of};
+use workloads::{RunOptions, resolve_workload};
 
 use crate::confine;
 use crate::supervisor::Program;
 
-/// The program and its arguments, as in documents.
+/// Returns the program path followed by its arguments, as stored in plans and verdicts.
 #[must_use]
-pub fn program_words(program: &Program) -> Vec<String> {
+pub fn program_argv(program: &Program) -> Vec<String> {
     let bin = program.bin.to_string_lossy().into_owned();
     std::iter::once(bin)
         .chain(program.args.iter().cloned())
         .collect()
 }
 
-/// `splitbrain grade ...` with the same seed. `flags` is shell text with a leading space.
+/// Returns the `splitbrain grade` command that repeats a grading with the same seed. `flags` must
+/// be shell-quoted, with a leading space.
 #[must_use]
 pub fn grade_command(
     program: Option<&Program>,
@@ -29,79 +30,87 @@ pub fn grade_command(
     items: &[String],
     flags: &str,
 ) -> String {
-    let only = items.iter().map(|id| format!(" --item {}", quoted(id)));
-    let what = quoted(suite) + &only.collect::<String>() + flags;
-    again_command(("grade", &what), program, dir, seed)
+    let only = items
+        .iter()
+        .map(|id| format!(" --item {}", shell_quote(id)));
+    let operands = shell_quote(suite) + &only.collect::<String>() + flags;
+    rerun_command(("grade", &operands), program, dir, seed)
 }
 
-/// A command that takes a program, a directory of programs, or both, with the same seed. What it is
-/// about stands there as a shell takes it.
+/// Returns a `splitbrain` command line that reruns `command` with the same seed on a program, a
+/// directory of programs, or both. `operands` must already be shell-quoted.
 #[must_use]
-pub fn again_command(
-    (command, what): (&str, &str),
+pub fn rerun_command(
+    (command, operands): (&str, &str),
     program: Option<&Program>,
     dir: Option<&Path>,
     seed: Seed,
 ) -> String {
-    let mut text = format!("splitbrain {command} {what}");
+    let mut text = format!("splitbrain {command} {operands}");
     if let Some(program) = program {
-        text += &format!(" --bin {}", quoted(&program.bin.to_string_lossy()));
+        text += &format!(" --bin {}", shell_quote(&program.bin.to_string_lossy()));
     }
     if let Some(dir) = dir {
-        text += &format!(" --dir {}", quoted(&dir.to_string_lossy()));
+        text += &format!(" --dir {}", shell_quote(&dir.to_string_lossy()));
     }
     text += &format!(
         " --seed {}{}",
         results::seed::display(&seed),
-        confine::words()
+        confine::to_flags()
     );
     let args = program.map_or(&[][..], |program| &program.args);
     if !args.is_empty() {
         text.push_str(" --");
         for arg in args {
             text.push(' ');
-            text.push_str(&quoted(arg));
+            text.push_str(&shell_quote(arg));
         }
     }
     text
 }
 
-/// `splitbrain replay DIR`.
+/// Returns the `splitbrain replay` command for the run in `directory`.
 #[must_use]
 pub fn replay_command(directory: &Path) -> String {
-    format!("splitbrain replay {}", quoted(&directory.to_string_lossy())) + &confine::words()
+    format!(
+        "splitbrain replay {}",
+        shell_quote(&directory.to_string_lossy())
+    ) + &confine::to_flags()
 }
 
-/// `splitbrain test ...` with everything that is not a default. A workload file is the copy in the
-/// directory of the run, which has the rules of a suite as well.
+/// Returns the `splitbrain test` command that repeats a run, with a flag for each non-default
+/// option.
+///
+/// For a workload file, the command refers to the copy in the run directory, which also includes
+/// the suite's rules.
 #[must_use]
 pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &Path) -> String {
     let mut words = vec!["splitbrain".to_owned(), "test".to_owned(), "-w".to_owned()];
     words.push(match options.workload_text {
-        Some(_) => quoted(&run.join(WORKLOAD).to_string_lossy()),
+        Some(_) => shell_quote(&run.join(WORKLOAD_FILE).to_string_lossy()),
         None => options.workload.clone(),
     });
     words.push("--bin".to_owned());
-    words.push(quoted(&program.bin.to_string_lossy()));
-    words.extend(flags(options));
+    words.push(shell_quote(&program.bin.to_string_lossy()));
+    words.extend(non_default_flags(options));
     words.push("--seed".to_owned());
-    words.push(results::seed::display(&seed) + &confine::words());
+    words.push(results::seed::display(&seed) + &confine::to_flags());
     if !program.args.is_empty() {
         words.push("--".to_owned());
-        words.extend(program.args.iter().map(|a| quoted(a)));
+        words.extend(program.args.iter().map(|a| shell_quote(a)));
     }
     words.join(" ")
 }
 
-/// The flags for all options that differ from their defaults. Every key of [`RunOptions`] is a
-/// flag of the same name, so that nothing can be forgotten here.
-fn flags(options: &RunOptions) -> Vec<String> {
+/// Returns the flags for all options that differ from their defaults. Flags are derived from the
+/// serialized keys of [`RunOptions`], so new options are included automatically.
+fn non_default_flags(options: &RunOptions) -> Vec<String> {
     let fields = |o: &RunOptions| match serde_json::to_value(o) {
         Ok(Value::Object(fields)) => fields,
         _ => serde_json::Map::new(),
     };
     let defaults = fields(
-        &workload_of(options)
+        &resolve_workload(options)
             .map(|workload| workload.options.clone())
             .unwrap_or_default(),
     );
@@ -119,22 +128,22 @@ fn flags(options: &RunOptions) -> Vec<String> {
             Value::Bool(_) => {}
             Value::Array(items) => {
                 let items: Vec<&str> = items.iter().filter_map(Value::as_str).collect();
-                words.push(quoted(&items.join(",")));
+                words.push(shell_quote(&items.join(",")));
             }
-            Value::String(text) => words.push(quoted(&text)),
-            other => words.push(plain_number(&other.to_string())),
+            Value::String(text) => words.push(shell_quote(&text)),
+            other => words.push(strip_zero_fraction(&other.to_string())),
         }
     }
     words
 }
 
-/// `20` instead of `20.0`.
-fn plain_number(text: &str) -> String {
+/// Strips a trailing `.0`, so that `20.0` becomes `20`.
+fn strip_zero_fraction(text: &str) -> String {
     text.strip_suffix(".0").unwrap_or(text).to_owned()
 }
 
-/// A word as a shell takes it.
-pub(crate) fn quoted(word: &str) -> String {
+/// Quotes `word` for a POSIX shell, if necessary.
+pub(crate) fn shell_quote(word: &str) -> String {
     let plain = |c: char| c.is_alphanumeric() || "-_./=:,+@%".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
         return word.to_owned();
@@ -148,7 +157,7 @@ mod tests {
     use workloads::options::{Concurrency, Fault};
 
     #[test]
-    fn only_what_differs_from_the_defaults_is_said() {
+    fn test_command_omits_default_options() {
         let program = Program {
             bin: "./my node.py".into(),
             args: vec!["-v".to_owned(), "it's".to_owned()],

@@ -1,59 +1,60 @@
-//! The verdict document of a run.
+//! Builds and writes the verdict document of a run.
 
 use checker::Verdict;
 use checker::run::CheckResult;
-use results::document::{Evidence, Level, NodeReport, Stats};
-use results::run_dir::Wanted;
+use results::document::{DeterminismLevel, Evidence, NodeReport, Stats};
+use results::run_dir::EvidenceQuery;
 use results::{RunDir, VerdictDocument};
 use workloads::run_checks;
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
-use super::record::Finished;
-use crate::core::Judged;
+use super::record::RecordingSummary;
+use crate::core::EngineOutcome;
 use crate::drive::real;
 use crate::plan::Plan;
-use crate::stop::Cause;
+use crate::stop::StopReason;
 use crate::supervisor::Program;
 
-/// How a run ended.
-pub(super) struct End {
+/// The results of a finished run, from which its verdict document is built.
+pub(super) struct FinishedRun {
     pub(super) nodes: Vec<real::NodeReport>,
-    pub(super) judged: Judged,
-    pub(super) finished: Finished,
+    pub(super) checked: EngineOutcome,
+    pub(super) recording: RecordingSummary,
     pub(super) wall_s: f64,
-    /// What ended it before its time.
-    pub(super) cause: Option<Cause>,
-    pub(super) trust: Reproducibility,
+    /// The reason why the run stopped early, if it did.
+    pub(super) stop_reason: Option<StopReason>,
+    pub(super) reproducibility: Reproducibility,
 }
 
-/// Makes the document and writes it. What cannot be read or written stands in it.
-pub(super) fn write(
+/// Builds the verdict document and writes it to the run directory. I/O errors are reported in the
+/// document's `error` field.
+pub(super) fn write_verdict(
     plan: &Plan,
     directory: &RunDir,
     program: &Program,
-    end: End,
+    run: FinishedRun,
 ) -> VerdictDocument {
-    let Judged {
-        judgement,
-        violated_ns,
-        limit,
-    } = end.judged;
-    let limit = limit.map(Cause::Limit);
-    let cause = end.cause.as_ref().or(limit.as_ref());
-    let judged = judged(directory, judgement.checks, end.finished, cause);
-    let is_whole = judged.is_complete() && judged.error.is_none();
-    let replayable = end.trust.level == Level::Exact && is_whole;
+    let EngineOutcome {
+        report: judgement,
+        violation_time_ns: violated_ns,
+        exceeded_limit: limit,
+    } = run.checked;
+    let limit = limit.map(StopReason::Limit);
+    let cause = run.stop_reason.as_ref().or(limit.as_ref());
+    let base = base_verdict(directory, judgement.checks, run.recording, cause);
+    let is_complete = base.is_complete() && base.error.is_none();
+    let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
     let mut document = VerdictDocument {
-        summary: judged.summary.clone() + &stopped(plan, violated_ns),
+        summary: base.summary.clone() + &early_stop_suffix(plan, violated_ns),
         workload: plan.options.workload.clone(),
         bin: plan.bin.clone(),
         seed: plan.seed.to_string(),
-        time_mode: end.trust.mode,
-        level: end.trust.level,
-        level_why: end.trust.why_not_higher,
-        remarks: end.trust.remarks,
-        confinement: crate::confine::confinement(false),
+        time_mode: run.reproducibility.mode,
+        level: run.reproducibility.level,
+        level_why: run.reproducibility.level_reasons,
+        remarks: run.reproducibility.warnings,
+        confinement: crate::confine::current_confinement(false),
         replayable,
         replay: if replayable {
             replay_command(directory.path())
@@ -61,45 +62,48 @@ pub(super) fn write(
             test_command(program, plan.seed, &plan.options, directory.path())
         },
         options: serde_json::to_value(&plan.options).unwrap_or_default(),
-        stats: stats(judgement.stats, end.wall_s, end.trust.virtual_s),
-        nodes: nodes(plan, end.nodes),
-        ..judged
+        stats: build_stats(judgement.stats, run.wall_s, run.reproducibility.virtual_s),
+        nodes: node_reports(plan, run.nodes),
+        ..base
     };
-    save(&mut document, directory);
+    save_verdict(&mut document, directory);
     document
 }
 
-/// The document of a run by its checks, without what was run.
-pub(crate) fn judged(
+/// Builds a verdict document from check results. The fields that describe the workload, program and
+/// options keep their defaults.
+pub(crate) fn base_verdict(
     directory: &RunDir,
     checks: Vec<CheckResult>,
-    finished: Finished,
-    cause: Option<&Cause>,
+    recording: RecordingSummary,
+    cause: Option<&StopReason>,
 ) -> VerdictDocument {
     let verdict = Verdict::merge(checks.iter().map(|check| check.verdict));
-    let evidence = match finished.trouble {
-        Some(trouble) => Err(trouble),
-        None => directory.quote(&Wanted::by(&checks)),
+    let evidence = match recording.first_error {
+        Some(error) => Err(error),
+        None => directory.collect_evidence(&EvidenceQuery::from_checks(&checks)),
     };
     let (error, evidence) = match evidence {
         Ok(evidence) => (None, evidence),
         Err(trouble) => (Some(trouble.to_string()), Evidence::default()),
     };
-    // What was not run to its end, or not recorded, cannot be called valid.
-    let is_whole = cause.is_none() && error.is_none();
+    // A run that stopped early or was not fully recorded cannot be valid.
+    let is_complete = cause.is_none() && error.is_none();
     VerdictDocument {
         schema: VerdictDocument::SCHEMA.to_owned(),
-        verdict: match is_whole {
-            // The failure may have caused the violations.
-            _ if matches!(cause, Some(Cause::Machine(_))) => Verdict::Unknown,
+        verdict: match is_complete {
+            // A failure of the host may have caused the violations.
+            _ if matches!(cause, Some(StopReason::HostFailure(_))) => Verdict::Unknown,
             true => verdict,
             false => verdict.max(Verdict::Unknown),
         },
         summary: summary(&checks, verdict, cause, error.as_deref()),
-        journal_hash: finished.journal_hash,
+        journal_hash: recording.journal_hash,
         evidence,
-        interrupted: cause.is_some_and(Cause::is_request),
-        limit: cause.filter(|c| !c.is_request()).map(Cause::to_string),
+        interrupted: cause.is_some_and(StopReason::is_interrupt),
+        limit: cause
+            .filter(|c| !c.is_interrupt())
+            .map(StopReason::to_string),
         error,
         run_dir: directory.path().to_string_lossy().into_owned(),
         checks,
@@ -107,8 +111,9 @@ pub(crate) fn judged(
     }
 }
 
-/// Writes a verdict. That it cannot be written is no reason to lose it: then it says so.
-pub(crate) fn save(document: &mut VerdictDocument, directory: &RunDir) {
+/// Writes the verdict to the run directory. On failure, stores the error in `document` so that the
+/// verdict can still be reported.
+pub(crate) fn save_verdict(document: &mut VerdictDocument, directory: &RunDir) {
     if let Err(error) = directory.write_verdict(document) {
         document.error = Some(error.to_string());
     }
@@ -117,21 +122,24 @@ pub(crate) fn save(document: &mut VerdictDocument, directory: &RunDir) {
 fn summary(
     checks: &[CheckResult],
     verdict: Verdict,
-    cause: Option<&Cause>,
+    cause: Option<&StopReason>,
     error: Option<&str>,
 ) -> String {
-    let judged = VerdictDocument::summarize(checks);
+    let check_summary = VerdictDocument::summarize(checks);
     match (cause, error) {
-        (Some(why @ Cause::Machine(_)), _) => format!("the program could not be tested: {why}"),
-        _ if verdict == Verdict::Invalid => judged,
+        (Some(cause @ StopReason::HostFailure(_)), _) => {
+            format!("the program could not be tested: {cause}")
+        }
+        _ if verdict == Verdict::Invalid => check_summary,
         (Some(cause), _) => format!("the run was stopped early: {cause}"),
         (None, Some(error)) => format!("the run could not be recorded: {error}"),
-        (None, None) => judged,
+        (None, None) => check_summary,
     }
 }
 
-/// That a run was ended by its first violation.
-fn stopped(plan: &Plan, stopped_ns: Option<u64>) -> String {
+/// Returns the summary suffix for a run that stopped at its first violation, or an empty string for
+/// any other run.
+fn early_stop_suffix(plan: &Plan, stopped_ns: Option<u64>) -> String {
     stopped_ns.map_or_else(String::new, |ns| {
         format!(
             " (stopped at the first violation, after {:.1} of {} s)",
@@ -141,20 +149,20 @@ fn stopped(plan: &Plan, stopped_ns: Option<u64>) -> String {
     })
 }
 
-fn nodes(plan: &Plan, reports: Vec<real::NodeReport>) -> Vec<NodeReport> {
+fn node_reports(plan: &Plan, reports: Vec<real::NodeReport>) -> Vec<NodeReport> {
     let report = |(id, node): (&String, real::NodeReport)| NodeReport {
         id: id.clone(),
         exit: node.exit,
         starts: node.starts,
-        stderr: RunDir::stderr_name(id),
+        stderr: RunDir::relative_stderr_path(id),
         stderr_truncated: node.stderr_truncated,
         stderr_tail: node.stderr_tail,
     };
     plan.node_ids.iter().zip(reports).map(report).collect()
 }
 
-/// Statistics with the durations of the run.
-pub(crate) fn stats(stats: run_checks::Stats, wall_s: f64, virtual_s: Option<f64>) -> Stats {
+/// Combines the checkers' statistics with the wall-clock and virtual durations of the run.
+pub(crate) fn build_stats(stats: run_checks::Stats, wall_s: f64, virtual_s: Option<f64>) -> Stats {
     Stats {
         ops: stats.ops,
         by_f: stats.by_f,

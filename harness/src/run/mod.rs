@@ -1,4 +1,5 @@
-//! One run from its options to its verdict: plan, directory, driver, record, judgement, document.
+//! Executes a single run: generates the plan, drives the nodes, records events, checks the history
+//! and writes the verdict.
 
 mod clock;
 mod command;
@@ -12,283 +13,286 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use checker::Verdict;
-use results::run_dir::{NODES, RunDirError, WORKLOAD};
+use results::run_dir::{NODES_DIR, RunDirError, WORKLOAD_FILE};
 use results::{RunDir, VerdictDocument};
 use workloads::random::Seed;
-use workloads::run_checks::Judgement;
-use workloads::{Event, RunOptions, Workload, workload_of};
+use workloads::run_checks::RunReport;
+use workloads::{Event, RunOptions, Workload, resolve_workload};
 
-use crate::core::{HostLimits, Judged};
-use crate::drive::{Stop, WorkPlace, real, simulated, virtual_time};
+use crate::core::{EngineOutcome, HostLimits};
+use crate::drive::{StopHandle, WorkDirs, real, simulated, virtual_time};
 use crate::environment;
 use crate::plan::{Plan, PlanError};
-use crate::stop::{Cause, Stops};
+use crate::stop::{Cancellation, StopReason};
 use crate::supervisor::Program;
 
-pub use clock::Clock;
-use clock::{Chosen, Reproducibility, choose};
-pub(crate) use command::quoted;
-pub use command::{again_command, grade_command, program_words, replay_command, test_command};
-pub(crate) use document::{judged, save, stats};
+pub use clock::ClockMode;
+use clock::{Reproducibility, SelectedClock, select_clock};
+pub(crate) use command::shell_quote;
+pub use command::{grade_command, program_argv, replay_command, rerun_command, test_command};
+pub(crate) use document::{base_verdict, build_stats, save_verdict};
 pub use recheck::recheck;
-use record::Record;
-pub(crate) use record::{Finished, write_operation};
-pub use verify::VERIFY_CHECK;
+use record::RunRecorder;
+pub(crate) use record::{RecordingSummary, write_operation};
+pub use verify::REPLAY_CHECK_NAME;
 
-/// What shall be run.
+/// The parameters of a run.
 #[derive(Debug, Clone)]
 pub struct RunRequest {
     /// The program that every node runs.
     pub program: Program,
-    /// The seed.
+    /// The seed from which the plan is generated.
     pub seed: Seed,
-    /// Everything else.
+    /// The workload, fault and network options.
     pub options: RunOptions,
-    /// Which clock it shall have.
-    pub clock: Clock,
-    /// Where the run directory shall be.
-    pub place: Place,
-    /// Whether it is done twice, to see whether it is the same (virtual time only).
+    /// The requested clock.
+    pub clock: ClockMode,
+    /// The location of the run directory.
+    pub location: RunLocation,
+    /// Whether to execute the run twice to verify that it is deterministic (virtual time only).
     pub verify: bool,
 }
 
-/// Where a run directory shall be.
+/// The location at which a run directory is created.
 #[derive(Debug, Clone)]
-pub enum Place {
-    /// `<root>/<workload>/<time>-<seed>`.
-    Below(PathBuf),
-    /// Exactly here.
-    At(PathBuf),
+pub enum RunLocation {
+    /// A new directory `<root>/<workload>/<time>-<seed>` under this root.
+    UnderRoot(PathBuf),
+    /// Exactly this path.
+    Exact(PathBuf),
 }
 
-/// Hears of every event while a run lasts.
-pub type Watcher<'a> = &'a mut dyn FnMut(&Event);
+/// A callback that receives every event during a run.
+pub type EventCallback<'a> = &'a mut dyn FnMut(&Event);
 
-/// Why there is no verdict at all.
+/// An error that prevents a run from producing a verdict.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
-    /// There is no such workload.
+    /// The workload is unknown or misconfigured.
     #[error("{0}")]
     Workload(String),
-    /// The options make no plan.
+    /// No valid plan can be generated from the options.
     #[error(transparent)]
     Plan(#[from] PlanError),
-    /// The run directory cannot be made or written.
+    /// The run directory cannot be created or written.
     #[error(transparent)]
     Directory(#[from] RunDirError),
-    /// There is no virtual time here.
+    /// Virtual time was requested but is not available on this machine.
     #[error("{0}")]
     Clock(vtime::Error),
-    /// The nodes' directories cannot be made.
+    /// The node directories cannot be created.
     #[error("cannot create the node directories: {0}")]
     Nodes(#[from] std::io::Error),
 }
 
-/// Runs real processes and judges them. What was recorded when something ends it early is kept and
-/// judged.
+/// Runs the program as real processes and checks the history. If the run stops early, the partial
+/// history is still saved and checked.
 ///
 /// # Errors
-/// Only what keeps the run from beginning; whatever happens later stands in the document.
+///
+/// Fails only if the run cannot start. Later failures are reported in the verdict document.
 pub async fn run(
     request: &RunRequest,
-    watcher: Watcher<'_>,
-    stop: &mut Stops,
+    watcher: EventCallback<'_>,
+    stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
-    workload_of(&request.options)
-        .and_then(|workload| workload.has_checks(&request.options.without))
+    resolve_workload(&request.options)
+        .and_then(|workload| workload.validate_check_names(&request.options.without))
         .map_err(RunError::Workload)?;
-    let bin = program_words(&request.program);
-    let plan = Plan::draw(bin, request.seed, request.options.clone())?;
+    let bin = program_argv(&request.program);
+    let plan = Plan::generate(bin, request.seed, request.options.clone())?;
     let RunRequest {
         program,
-        place,
+        location: place,
         clock,
         ..
     } = request;
     let verdict = run_plan(&plan, program, place, *clock, watcher, stop).await?;
     if request.verify {
-        return verify::verify(&plan, program, verdict, stop).await;
+        return verify::verify_determinism(&plan, program, verdict, stop).await;
     }
     Ok(verdict)
 }
 
-/// Runs a plan that was drawn before, with the program given: that of the plan, or another one.
+/// Executes an existing plan with `program`, which may differ from the program named in the plan.
 ///
 /// # Errors
+///
 /// See [`run`].
 #[expect(
     clippy::disallowed_methods,
-    reason = "the date in the directory's name, and how long it took"
+    reason = "the directory name contains the date, and the verdict contains the wall time"
 )]
 pub async fn run_plan(
     plan: &Plan,
     program: &Program,
-    place: &Place,
-    clock: Clock,
-    watcher: Watcher<'_>,
-    stop: &mut Stops,
+    location: &RunLocation,
+    clock: ClockMode,
+    watcher: EventCallback<'_>,
+    stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
-    let workload = workload_of(&plan.options).map_err(RunError::Workload)?;
-    let chosen = choose(clock, plan)?;
-    let directory = match place {
-        Place::At(path) => RunDir::create_at(path)?,
-        Place::Below(root) => {
+    let workload = resolve_workload(&plan.options).map_err(RunError::Workload)?;
+    let selected_clock = select_clock(clock, plan)?;
+    let directory = match location {
+        RunLocation::Exact(path) => RunDir::create_at(path)?,
+        RunLocation::UnderRoot(root) => {
             let seed = results::seed::display(&plan.seed);
             RunDir::create(root, workload.name, &jiff::Zoned::now(), &seed)?
         }
     };
     directory.write_plan(plan)?;
     if let Some(text) = &plan.options.workload_text {
-        directory.write_file(WORKLOAD, text)?;
+        directory.write_file(WORKLOAD_FILE, text)?;
     }
-    let nodes_dir = directory.path().join(NODES);
-    directory.write_environment(&match &chosen {
-        Chosen::Virtual(_) => environment::of_virtual_run(program),
-        Chosen::Real(_) => environment::of_real_run(program, &nodes_dir),
+    let nodes_dir = directory.path().join(NODES_DIR);
+    directory.write_environment(&match &selected_clock {
+        SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
+        SelectedClock::Real(_) => environment::capture_real_time(program, &nodes_dir),
     })?;
-    let mut record = Record::begin(&directory)?;
-    let begun = Instant::now();
-    stop.begin(plan.options.time_limit);
+    let mut recorder = RunRecorder::create(&directory)?;
+    let started = Instant::now();
+    stop.start_run(plan.options.time_limit);
     let mut cause = None;
-    let driven = {
+    let output = {
         let mut sink = |event: &Event| {
-            record.take(event);
+            recorder.on_event(event);
             watcher(event);
         };
-        let stop = Stop {
-            stops: stop,
-            cause: &mut cause,
+        let stop = StopHandle {
+            cancellation: stop,
+            reason: &mut cause,
         };
-        let what = Drive {
+        let params = DriveParams {
             plan,
             workload,
             program,
             nodes_dir: &nodes_dir,
-            chosen,
+            selected_clock,
         };
-        drive(what, &mut sink, stop).await?
+        drive(params, &mut sink, stop).await?
     };
-    let Driven {
+    let DriveOutput {
         nodes,
-        judged,
-        trust,
-        places,
-    } = driven;
-    let mut verdicts = judged.judgement.checks.iter().map(|check| check.verdict);
+        checked: judged,
+        reproducibility: trust,
+        work_dirs: places,
+    } = output;
+    let mut verdicts = judged.report.checks.iter().map(|check| check.verdict);
     if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
-        let moved = places.as_ref().map(|places| places.directory(0));
-        cause = Cause::of_full_disk(moved.unwrap_or(&nodes_dir));
+        let work_dir = places.as_ref().map(|places| places.directory(0));
+        cause = StopReason::detect_full_disk(work_dir.unwrap_or(&nodes_dir));
     }
-    let finished = record.finish();
-    let wall_s = begun.elapsed().as_secs_f64();
-    let end = document::End {
+    let finished = recorder.finish();
+    let wall_s = started.elapsed().as_secs_f64();
+    let result = document::FinishedRun {
         nodes,
-        judged,
-        finished,
+        checked: judged,
+        recording: finished,
         wall_s,
-        cause,
-        trust,
+        stop_reason: cause,
+        reproducibility: trust,
     };
-    let mut verdict = document::write(plan, &directory, program, end);
-    // Whatever nodes have left behind: there is a verdict by now.
-    if let Some(Err(error)) = places.map(WorkPlace::hand_over) {
-        let what = format!("some node files could not be moved to the run directory: {error}");
-        verdict.remarks.push(what);
-        document::save(&mut verdict, &directory);
+    let mut verdict = document::write_verdict(plan, &directory, program, result);
+    // The verdict is already written, so failing to move the nodes' files is only a warning.
+    if let Some(Err(error)) = places.map(WorkDirs::persist) {
+        let warning = format!("some node files could not be moved to the run directory: {error}");
+        verdict.remarks.push(warning);
+        document::save_verdict(&mut verdict, &directory);
     }
     Ok(verdict)
 }
 
-/// What is driven, by which clock.
-struct Drive<'a> {
+/// The inputs to `drive`.
+struct DriveParams<'a> {
     plan: &'a Plan,
     workload: &'static Workload,
     program: &'a Program,
     nodes_dir: &'a std::path::Path,
-    chosen: Chosen,
+    selected_clock: SelectedClock,
 }
 
-/// What is known when all nodes have ended.
-struct Driven {
+/// The results of `drive`, available after all nodes have exited.
+struct DriveOutput {
     nodes: Vec<real::NodeReport>,
-    judged: Judged,
-    trust: Reproducibility,
-    /// Where the nodes' files are, if not in the run directory yet.
-    places: Option<WorkPlace>,
+    checked: EngineOutcome,
+    reproducibility: Reproducibility,
+    /// The nodes' working directories, if their files still have to be moved to the run directory.
+    work_dirs: Option<WorkDirs>,
 }
 
 async fn drive(
-    what: Drive<'_>,
+    params: DriveParams<'_>,
     sink: &mut dyn FnMut(&Event),
-    mut stop: Stop<'_>,
-) -> Result<Driven, RunError> {
-    let Drive {
+    mut stop: StopHandle<'_>,
+) -> Result<DriveOutput, RunError> {
+    let DriveParams {
         plan,
         workload,
         program,
         nodes_dir,
-        chosen,
-    } = what;
+        selected_clock: chosen,
+    } = params;
     match chosen {
-        Chosen::Virtual(world) => {
+        SelectedClock::Virtual(world) => {
             let run =
                 virtual_time::run(*world, plan, workload, program, nodes_dir, sink, &mut stop);
-            let (ended, judged) = run.await?;
-            Ok(Driven {
-                judged,
-                trust: Reproducibility::in_virtual_time(&ended.world, plan),
+            let (ended, checked) = run.await?;
+            Ok(DriveOutput {
+                checked,
+                reproducibility: Reproducibility::for_virtual_time(&ended.world, plan),
                 nodes: ended.nodes,
-                places: Some(ended.places),
+                work_dirs: Some(ended.work_dirs),
             })
         }
-        Chosen::Real(why) => {
+        SelectedClock::Real(reason) => {
             let limits = HostLimits {
-                starting_at_once: std::thread::available_parallelism()
+                max_concurrent_starts: std::thread::available_parallelism()
                     .map_or(2, |n| n.get().max(2)),
                 language: program.language(),
-                lines_per_second: None,
+                max_lines_per_second: None,
             };
             let run = real::run(plan, workload, program, nodes_dir, limits, sink, &mut stop);
-            let (nodes, judged) = run.await?;
-            Ok(Driven {
+            let (nodes, checked) = run.await?;
+            Ok(DriveOutput {
                 nodes,
-                judged,
-                trust: Reproducibility::in_real_time(why),
-                places: None,
+                checked,
+                reproducibility: Reproducibility::for_real_time(reason),
+                work_dirs: None,
             })
         }
     }
 }
 
-/// Runs a reference node, broken on purpose when a bug is named, in this process under a simulated
-/// clock, and judges it. Leaves no files.
+/// Runs a reference node in this process under a simulated clock, and checks the history. If `bug`
+/// is given, that bug is injected into the node. No files are written.
 ///
 /// # Errors
-/// When there is no such workload, node or bug, or the options make no plan.
+///
+/// Fails if the workload, node or bug is unknown, or the options are invalid.
 pub fn simulate(
     node: &str,
     bug: Option<&str>,
     seed: Seed,
     options: RunOptions,
-    watcher: Watcher<'_>,
-) -> Result<Judgement, String> {
+    watcher: EventCallback<'_>,
+) -> Result<RunReport, String> {
     let bin = vec![node.to_owned()];
-    let plan = Plan::draw(bin, seed, options).map_err(|e| e.to_string())?;
+    let plan = Plan::generate(bin, seed, options).map_err(|e| e.to_string())?;
     simulate_plan(&plan, node, bug, watcher)
 }
 
-/// The same for a plan that was drawn before.
+/// Runs a reference node like `simulate`, but follows an existing plan.
 ///
 /// # Errors
-/// When there is no such workload, node or bug.
+///
+/// Fails if the workload, node or bug is unknown.
 pub fn simulate_plan(
     plan: &Plan,
     node: &str,
     bug: Option<&str>,
-    watcher: Watcher<'_>,
-) -> Result<Judgement, String> {
-    let workload = workload_of(&plan.options)?;
+    watcher: EventCallback<'_>,
+) -> Result<RunReport, String> {
+    let workload = resolve_workload(&plan.options)?;
     let run = simulated::run(plan, workload, node, bug, watcher);
-    run.map(|judged| judged.judgement)
-        .map_err(|e| e.to_string())
+    run.map(|checked| checked.report).map_err(|e| e.to_string())
 }

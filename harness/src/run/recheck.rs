@@ -1,29 +1,30 @@
-//! Judges a recorded run again.
+//! Rechecks a recorded run without running the program again.
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::run_dir::{RunDirError, Wanted};
+use results::run_dir::{EvidenceQuery, RunDirError};
 use workloads::run_checks::RunChecks;
-use workloads::{Setup, workload_of};
+use workloads::{RunSetup, resolve_workload};
 
 use super::recorded::replay_events;
-use super::{RunError, VERIFY_CHECK};
-use crate::replay::Recorded;
+use super::{REPLAY_CHECK_NAME, RunError};
+use crate::replay::RecordedRun;
 
-/// Judges a recorded run by the checks of its workload. Without a change to the checks or the files
-/// the verdict is that of the run.
+/// Runs the workload's checks on the events of a recorded run. The result equals the recorded
+/// verdict unless the checks or the files have changed.
 ///
 /// # Errors
-/// When there is no such workload, or a file of the run cannot be read.
+///
+/// Fails if the workload is unknown, or a file of the run cannot be read.
 pub fn recheck(
-    recorded: &Recorded,
+    recorded: &RecordedRun,
     verdict: &VerdictDocument,
 ) -> Result<VerdictDocument, RunError> {
-    let Recorded {
+    let RecordedRun {
         directory, plan, ..
     } = recorded;
-    let workload = workload_of(&plan.options).map_err(RunError::Workload)?;
-    let setup = Setup {
+    let workload = resolve_workload(&plan.options).map_err(RunError::Workload)?;
+    let setup = RunSetup {
         options: &plan.options,
         node_ids: &plan.node_ids,
     };
@@ -31,24 +32,24 @@ pub fn recheck(
     replay_events(directory, plan, &mut |event| checks.on_event(event))?;
     let ended_early = plan.options.stop_on_violation && checks.is_violated();
     if !verdict.is_complete() || ended_early {
-        checks.interrupted();
+        checks.on_interrupt();
     }
-    let mut judged = checks.finish().checks;
+    let mut check_results = checks.finish().checks;
     if verdict.confinement.sandbox_open.is_empty() {
-        // Journals of earlier versions do not say which node wrote a message.
-        judged.retain(|check| check.name != workloads::SIDE_CHANNEL);
+        // Journals from older versions do not record which node wrote a message.
+        check_results.retain(|check| check.name != workloads::SIDE_CHANNEL);
     }
-    // The comparison with a second run is none of the recorded events.
-    let compared = verdict
+    // The replay check cannot be recomputed from the recorded events, so copy its result.
+    let replay_checks = verdict
         .checks
         .iter()
-        .filter(|check| check.name == VERIFY_CHECK);
-    judged.extend(compared.cloned());
-    document(recorded, verdict, judged).map_err(RunError::Directory)
+        .filter(|check| check.name == REPLAY_CHECK_NAME);
+    check_results.extend(replay_checks.cloned());
+    updated_verdict(recorded, verdict, check_results).map_err(RunError::Directory)
 }
 
-fn document(
-    recorded: &Recorded,
+fn updated_verdict(
+    recorded: &RecordedRun,
     verdict: &VerdictDocument,
     checks: Vec<checker::run::CheckResult>,
 ) -> Result<VerdictDocument, RunDirError> {
@@ -56,15 +57,17 @@ fn document(
         return Ok(verdict.clone());
     }
     let merged = Verdict::merge(checks.iter().map(|check| check.verdict));
-    let is_whole = verdict.is_complete() && verdict.error.is_none();
+    let is_complete = verdict.is_complete() && verdict.error.is_none();
     Ok(VerdictDocument {
-        verdict: if is_whole {
+        verdict: if is_complete {
             merged
         } else {
             merged.max(Verdict::Unknown)
         },
         summary: VerdictDocument::summarize(&checks),
-        evidence: recorded.directory.quote(&Wanted::by(&checks))?,
+        evidence: recorded
+            .directory
+            .collect_evidence(&EvidenceQuery::from_checks(&checks))?,
         checks,
         ..verdict.clone()
     })

@@ -1,4 +1,4 @@
-//! History and journal of a run, written while it lasts.
+//! Writes the history and the journal while a run is in progress.
 
 use std::borrow::Cow;
 
@@ -8,43 +8,47 @@ use results::RunDir;
 use results::run_dir::{HistoryWriter, JournalEvent, JournalLine, JournalWriter, RunDirError};
 use serde_json::json;
 use workloads::Event;
-use workloads::event::{FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind};
+use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
 
-/// What the journal says of a node that answered `init`.
-pub(super) const READY: &str = "it takes part";
-pub(super) const KILLED: &str = "it was killed by the nemesis";
-pub(super) const PAUSED: &str = "it was stopped by the nemesis";
-pub(super) const RESUMED: &str = "it was continued by the nemesis";
+/// Journal text for a node that has responded to `init`.
+pub(super) const READY_TEXT: &str = "it takes part";
+/// Journal text for a node that the nemesis killed.
+pub(super) const KILLED_TEXT: &str = "it was killed by the nemesis";
+/// Journal text for a node that the nemesis paused.
+pub(super) const PAUSED_TEXT: &str = "it was stopped by the nemesis";
+/// Journal text for a node that the nemesis resumed.
+pub(super) const RESUMED_TEXT: &str = "it was continued by the nemesis";
 
-/// Writes every event of a run to its file.
-pub(super) struct Record {
+/// Writes each event of a run to the history or the journal.
+pub(super) struct RunRecorder {
     history: HistoryWriter,
     journal: JournalWriter,
-    /// The first thing that could not be written; nothing is written after it.
-    trouble: Option<RunDirError>,
+    /// The first write error. Nothing is written after an error.
+    first_error: Option<RunDirError>,
 }
 
-/// A finished record.
-pub(crate) struct Finished {
+/// The result of recording a run.
+pub(crate) struct RecordingSummary {
     pub(crate) journal_hash: String,
-    /// The first thing that could not be written.
-    pub(crate) trouble: Option<RunDirError>,
+    /// The first write error, if any.
+    pub(crate) first_error: Option<RunDirError>,
 }
 
-impl Record {
-    pub(super) fn begin(directory: &RunDir) -> Result<Self, RunDirError> {
-        let (history, journal) = (directory.history()?, directory.journal()?);
+impl RunRecorder {
+    /// Creates the history and journal files in `directory`.
+    pub(super) fn create(directory: &RunDir) -> Result<Self, RunDirError> {
+        let (history, journal) = (directory.create_history()?, directory.create_journal()?);
         Ok(Self {
             history,
             journal,
-            trouble: None,
+            first_error: None,
         })
     }
 
-    /// Takes an event. A full disk does not end the run.
-    pub(super) fn take(&mut self, event: &Event) {
-        if self.trouble.is_none() {
-            self.trouble = self.write(event).err();
+    /// Records an event. A write error, such as a full disk, is stored and does not stop the run.
+    pub(super) fn on_event(&mut self, event: &Event) {
+        if self.first_error.is_none() {
+            self.first_error = self.write(event).err();
         }
     }
 
@@ -54,7 +58,8 @@ impl Record {
             Event::Message(message) => self.journal.write(&message_line(message)),
             Event::Fault(fault) => {
                 self.write_fault(fault)?;
-                // A run that is killed later still shows what had been done to it.
+                // Flush so that the journal shows the injected faults even if the run is killed
+                // later.
                 self.journal.flush()
             }
             Event::Node(node) => self.write_node(node),
@@ -63,47 +68,48 @@ impl Record {
 
     fn write_fault(&mut self, fault: &FaultEvent) -> Result<(), RunDirError> {
         let details = json!({
-            "fault": fault.fault.word(), "begins": fault.begins, "nodes": fault.nodes,
+            "fault": fault.fault.as_str(), "begins": fault.is_start, "nodes": fault.nodes,
         });
         let body = serde_json::value::to_raw_value(&details).unwrap_or_default();
-        let verb = if fault.begins { "begins" } else { "ends" };
+        let verb = if fault.is_start { "begins" } else { "ends" };
         self.journal.write(&JournalLine {
             body: Some(&body),
-            why: Some(Cow::Owned(format!("{} ({verb})", fault.what))),
+            why: Some(Cow::Owned(format!("{} ({verb})", fault.description))),
             ..JournalLine::new(fault.time_ns, JournalEvent::Fault)
         })
     }
 
     fn write_node(&mut self, event: &NodeEvent) -> Result<(), RunDirError> {
-        let (why, body) = node_line(&event.kind);
+        let (text, body) = node_line(&event.kind);
         self.journal.write(&JournalLine {
             src: Some(Cow::Borrowed(&event.node)),
             body: body.as_deref(),
-            why: Some(why),
+            why: Some(text),
             ..JournalLine::new(event.time_ns, JournalEvent::Node)
         })
     }
 
-    pub(super) fn finish(self) -> Finished {
+    /// Flushes both files, and returns the journal hash and the first error.
+    pub(super) fn finish(self) -> RecordingSummary {
         let Self {
             mut history,
             journal,
-            trouble,
+            first_error: trouble,
         } = self;
         let flushed = history.flush();
         let (journal_hash, hashed) = match journal.finish() {
             Ok(hash) => (hash, Ok(())),
             Err(error) => (String::new(), Err(error)),
         };
-        let trouble = trouble.or(flushed.err()).or(hashed.err());
-        Finished {
+        let first_error = trouble.or(flushed.err()).or(hashed.err());
+        RecordingSummary {
             journal_hash,
-            trouble,
+            first_error,
         }
     }
 }
 
-/// Writes the line of an invocation or a completion.
+/// Writes an invocation or a completion to the history. Other events are ignored.
 pub(crate) fn write_operation(
     writer: &mut HistoryWriter,
     event: &Event,
@@ -116,17 +122,17 @@ pub(crate) fn write_operation(
 }
 
 fn message_line(message: &MessageEvent) -> JournalLine<'_> {
-    let event = match message.step {
-        MessageStep::Send => JournalEvent::Send,
-        MessageStep::Deliver => JournalEvent::Deliver,
-        MessageStep::Drop => JournalEvent::Drop,
+    let event = match message.kind {
+        MessageEventKind::Send => JournalEvent::Send,
+        MessageEventKind::Deliver => JournalEvent::Deliver,
+        MessageEventKind::Drop => JournalEvent::Drop,
     };
     JournalLine {
         id: Some(message.id),
         src: Some(Cow::Borrowed(&message.src)),
         dest: Some(Cow::Borrowed(&message.dest)),
-        body: (message.step == MessageStep::Send).then_some(&*message.body),
-        why: message.why.as_deref().map(Cow::Borrowed),
+        body: (message.kind == MessageEventKind::Send).then_some(&*message.body),
+        why: message.note.as_deref().map(Cow::Borrowed),
         ..JournalLine::new(message.time_ns, event)
     }
 }
@@ -139,17 +145,17 @@ fn node_line(kind: &NodeEventKind) -> (Cow<'_, str>, Option<Box<RawValue>>) {
             Cow::Owned(format!("its process is started, time {n}")),
             None,
         ),
-        NodeEventKind::Ready => plain(READY),
-        NodeEventKind::Killed => plain(KILLED),
-        NodeEventKind::Paused => plain(PAUSED),
-        NodeEventKind::Resumed => plain(RESUMED),
+        NodeEventKind::Ready => plain(READY_TEXT),
+        NodeEventKind::Killed => plain(KILLED_TEXT),
+        NodeEventKind::Paused => plain(PAUSED_TEXT),
+        NodeEventKind::Resumed => plain(RESUMED_TEXT),
         NodeEventKind::Problem(problem) => {
             let details = json!({
                 "problem": problem.problem, "hint": problem.hint,
                 "message": problem.message, "op": problem.op,
             });
             let body = serde_json::value::to_raw_value(&details).ok();
-            (Cow::Borrowed(&problem.what), body)
+            (Cow::Borrowed(&problem.description), body)
         }
     }
 }

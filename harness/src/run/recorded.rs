@@ -1,4 +1,4 @@
-//! The events of a run that was recorded: its history and its journal, merged as they happened.
+//! Reconstructs the events of a recorded run by merging its history and journal in time order.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -7,63 +7,65 @@ use checker::EventKind;
 use checker::run::{Completion, HistoryLine, Invocation, Operation};
 use protocol::{RawValue, Service};
 use results::RunDir;
-use results::run_dir::{HISTORY, JOURNAL, JournalEvent, JournalLine, RunDirError};
+use results::run_dir::{HISTORY_FILE, JOURNAL_FILE, JournalEvent, JournalLine, RunDirError};
 use serde::Deserialize;
 use workloads::Event;
 use workloads::event::{
-    FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent,
+    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemEvent,
 };
 use workloads::options::Fault;
 use workloads::problem::Problem;
 
-use super::record::{KILLED, PAUSED, READY, RESUMED};
+use super::record::{KILLED_TEXT, PAUSED_TEXT, READY_TEXT, RESUMED_TEXT};
 use crate::plan::Plan;
 
-/// Hands all events of a run to the sink, in the order in which they happened.
+/// Passes all events of a recorded run to `sink` in their original order.
 ///
 /// # Errors
-/// When a file cannot be read, or has a line that no run writes.
+///
+/// Fails if a file cannot be read or contains a malformed line.
 pub(super) fn replay_events(
     directory: &RunDir,
     plan: &Plan,
     sink: &mut dyn FnMut(&Event),
 ) -> Result<(), RunDirError> {
-    let mut operations = operations(directory)?;
+    let mut operations = read_history_entries(directory)?;
     let mut journal = directory.read_journal()?;
-    let mut messages = Messages {
+    let mut messages = JournalDecoder {
         plan,
         bodies: BTreeMap::new(),
     };
     while let Some(text) = journal.next_line()? {
-        let line = JournalLine::parse(text).map_err(damaged(directory, JOURNAL))?;
-        // An invocation comes before its request is sent, a completion after its reply arrived.
+        let line = JournalLine::parse(text).map_err(parse_error(directory, JOURNAL_FILE))?;
+        // An invocation precedes the sending of its request. A completion follows the delivery of
+        // its response.
         while let Some(next) = operations.front()
             && next.precedes(&line, &messages)
         {
             operations.pop_front().iter().for_each(|op| sink(&op.event));
         }
-        let event = messages.event(&line);
+        let event = messages.decode(&line);
         event.iter().for_each(&mut *sink);
     }
     operations.iter().for_each(|op| sink(&op.event));
     Ok(())
 }
 
-fn damaged(directory: &RunDir, file: &str) -> impl FnOnce(serde_json::Error) -> RunDirError {
+fn parse_error(directory: &RunDir, file: &str) -> impl FnOnce(serde_json::Error) -> RunDirError {
     let path = directory.path().join(file);
     |source| RunDirError::Parse { path, source }
 }
 
-/// An event of the history.
-struct Entry {
+/// An invocation or completion from the history.
+struct HistoryEntry {
     event: Event,
-    /// The request that it sends, or the reply that completes it.
+    /// The id of the request (for an invocation) or the response (for a completion).
     message: Option<u64>,
 }
 
-impl Entry {
-    /// Whether it happened before this line of the journal was written.
-    fn precedes(&self, line: &JournalLine<'_>, sent: &Messages<'_>) -> bool {
+impl HistoryEntry {
+    /// Returns true if this event occurred before the journal line `line`.
+    fn precedes(&self, line: &JournalLine<'_>, sent: &JournalDecoder<'_>) -> bool {
         let time_ns = self.event.time_ns();
         let is_invocation = matches!(self.event, Event::Invoke(_));
         match (time_ns.cmp(&line.time), self.message) {
@@ -75,33 +77,33 @@ impl Entry {
     }
 }
 
-fn operations(directory: &RunDir) -> Result<VecDeque<Entry>, RunDirError> {
+fn read_history_entries(directory: &RunDir) -> Result<VecDeque<HistoryEntry>, RunDirError> {
     let (mut all, mut pending) = (VecDeque::new(), BTreeMap::new());
     let mut history = directory.read_history()?;
     while let Some(text) = history.next_line()? {
         let line: HistoryLine =
-            serde_json::from_slice(text).map_err(damaged(directory, HISTORY))?;
+            serde_json::from_slice(text).map_err(parse_error(directory, HISTORY_FILE))?;
         let message = line.message;
         let event = match line.kind {
             EventKind::Invoke => {
-                let invocation = invocation(line);
+                let invocation = to_invocation(line);
                 pending.insert(invocation.process, invocation.clone());
                 Event::Invoke(Box::new(invocation))
             }
             _ => match pending.remove(&line.process) {
                 Some(invocation) => Event::Complete(Box::new(Operation {
                     invocation,
-                    completion: completion(line),
+                    completion: to_completion(line),
                 })),
                 None => continue,
             },
         };
-        all.push_back(Entry { event, message });
+        all.push_back(HistoryEntry { event, message });
     }
     Ok(all)
 }
 
-fn invocation(line: HistoryLine) -> Invocation {
+fn to_invocation(line: HistoryLine) -> Invocation {
     Invocation {
         index: line.index,
         time_ns: line.time,
@@ -115,7 +117,7 @@ fn invocation(line: HistoryLine) -> Invocation {
     }
 }
 
-fn completion(line: HistoryLine) -> Completion {
+fn to_completion(line: HistoryLine) -> Completion {
     Completion {
         index: line.index,
         time_ns: line.time,
@@ -126,10 +128,10 @@ fn completion(line: HistoryLine) -> Completion {
     }
 }
 
-/// What the journal says once of each message.
-struct Messages<'a> {
+/// Converts journal lines to events.
+struct JournalDecoder<'a> {
     plan: &'a Plan,
-    /// By message: its body, while it is in flight.
+    /// Message bodies by message id. The journal stores a body only in the line that sends it.
     bodies: BTreeMap<u64, Arc<RawValue>>,
 }
 
@@ -148,27 +150,27 @@ struct ProblemDetails {
     op: Option<u64>,
 }
 
-impl Messages<'_> {
-    fn event(&mut self, line: &JournalLine<'_>) -> Option<Event> {
-        let why = line.why.as_deref().unwrap_or_default();
+impl JournalDecoder<'_> {
+    fn decode(&mut self, line: &JournalLine<'_>) -> Option<Event> {
+        let text = line.why.as_deref().unwrap_or_default();
         let step = match line.event {
-            JournalEvent::Send => MessageStep::Send,
-            JournalEvent::Deliver => MessageStep::Deliver,
-            JournalEvent::Drop => MessageStep::Drop,
+            JournalEvent::Send => MessageEventKind::Send,
+            JournalEvent::Deliver => MessageEventKind::Deliver,
+            JournalEvent::Drop => MessageEventKind::Drop,
             JournalEvent::Fault => {
                 let details: FaultDetails = serde_json::from_str(line.body?.get()).ok()?;
                 return Some(Event::Fault(FaultEvent {
                     time_ns: line.time,
                     fault: details.fault,
-                    begins: details.begins,
-                    what: why
+                    is_start: details.begins,
+                    description: text
                         .rsplit_once(" (")
-                        .map_or(why, |(what, _)| what)
+                        .map_or(text, |(description, _)| description)
                         .to_owned(),
                     nodes: details.nodes,
                 }));
             }
-            JournalEvent::Node => return self.node_event(line, why),
+            JournalEvent::Node => return self.decode_node_event(line, text),
         };
         let id = line.id?;
         if let Some(body) = line.body {
@@ -179,34 +181,34 @@ impl Messages<'_> {
         Some(Event::Message(MessageEvent {
             time_ns: line.time,
             id,
-            step,
+            kind: step,
             src: src.into(),
             dest: dest.into(),
-            between_nodes: Service::at(dest).is_some()
-                || is_node(dest) && (is_node(src) || Service::at(src).is_some()),
+            is_internal: Service::from_address(dest).is_some()
+                || is_node(dest) && (is_node(src) || Service::from_address(src).is_some()),
             body: self.bodies.get(&id).cloned()?,
-            why: line.why.as_deref().map(Into::into),
+            note: line.why.as_deref().map(Into::into),
         }))
     }
 
-    /// Starts and exits of processes are for people; no check needs them.
-    fn node_event(&self, line: &JournalLine<'_>, why: &str) -> Option<Event> {
+    /// Decodes a node event. Returns `None` for process starts and exits, which no check needs.
+    fn decode_node_event(&self, line: &JournalLine<'_>, text: &str) -> Option<Event> {
         let kind = match line.body {
             Some(body) => {
                 let details: ProblemDetails = serde_json::from_str(body.get()).ok()?;
                 let mut known = Problem::ALL.iter();
                 NodeEventKind::Problem(ProblemEvent {
                     problem: *known.find(|known| known.def().name == details.problem)?,
-                    what: why.to_owned(),
+                    description: text.to_owned(),
                     hint: details.hint,
                     message: details.message,
                     op: details.op,
                 })
             }
-            None if why == READY => NodeEventKind::Ready,
-            None if why == KILLED => NodeEventKind::Killed,
-            None if why == PAUSED => NodeEventKind::Paused,
-            None if why == RESUMED => NodeEventKind::Resumed,
+            None if text == READY_TEXT => NodeEventKind::Ready,
+            None if text == KILLED_TEXT => NodeEventKind::Killed,
+            None if text == PAUSED_TEXT => NodeEventKind::Paused,
+            None if text == RESUMED_TEXT => NodeEventKind::Resumed,
             None => return None,
         };
         Some(Event::Node(NodeEvent {

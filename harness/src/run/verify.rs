@@ -1,60 +1,62 @@
-//! Does a run a second time, and judges whether it was the same.
+//! Verifies determinism by executing a run a second time and comparing the journals.
 
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::run::CheckResult;
-use results::document::{Level, TimeMode};
+use results::document::{DeterminismLevel, TimeMode};
 use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
 
-use super::{Clock, Place, RunError, run_plan, test_command};
+use super::{ClockMode, RunError, RunLocation, run_plan, test_command};
 use crate::plan::Plan;
-use crate::replay::{Comparison, compare, in_a_sentence};
-use crate::stop::Stops;
+use crate::replay::{Comparison, compare_journals, format_summary};
+use crate::stop::Cancellation;
 use crate::supervisor::Program;
 
-/// The name of the check that a second run adds.
-pub const VERIFY_CHECK: &str = "replay";
+/// The name of the check that compares a run with its second execution.
+pub const REPLAY_CHECK_NAME: &str = "replay";
 
-/// Runs a plan a second time and adds a check `replay` to the verdict of the first run: valid when
-/// both journals are the same, unknown when not. What was recorded in real time never is the same,
-/// so nothing is added there, nor to a run that was stopped.
+/// Executes `plan` a second time, and adds a `replay` check to the verdict of the first run.
+///
+/// The check is valid if the journals are identical, and unknown otherwise. No check is added to a
+/// real-time run, which is never deterministic, or if either run stopped early.
 ///
 /// # Errors
+///
 /// See [`super::run`].
-pub(super) async fn verify(
+pub(super) async fn verify_determinism(
     plan: &Plan,
     program: &Program,
     verdict: VerdictDocument,
-    stop: &mut Stops,
+    stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
     if !verdict.is_complete() || verdict.time_mode == TimeMode::Real {
         return Ok(verdict);
     }
     let first = RunDir::open(Path::new(&verdict.run_dir))?;
-    let second = beside(first.path());
-    let again = run_plan(
+    let second = second_run_dir(first.path());
+    let second_verdict = run_plan(
         plan,
         program,
-        &Place::At(second.clone()),
-        Clock::Virtual,
+        &RunLocation::Exact(second.clone()),
+        ClockMode::Virtual,
         &mut |_| {},
         stop,
     )
     .await?;
-    if !again.is_complete() {
-        remove(&second);
+    if !second_verdict.is_complete() {
+        remove_second_run(&second);
         return Ok(verdict);
     }
-    let comparison = compared(&first, &RunDir::open(&second)?)?;
-    let is_same = matches!(comparison, Comparison::Same { .. });
+    let comparison = compare_runs(&first, &RunDir::open(&second)?)?;
+    let is_same = matches!(comparison, Comparison::Identical { .. });
     if is_same {
-        remove(&second);
+        remove_second_run(&second);
     }
-    let mut verdict = with_check(verdict, check_of(&comparison, &second));
+    let mut verdict = with_check(verdict, replay_check(&comparison, &second));
     if !is_same {
-        verdict.level = verdict.level.min(Level::Virtual);
+        verdict.level = verdict.level.min(DeterminismLevel::Virtual);
         verdict.level_why.push("a second run diverged".to_owned());
         verdict.replayable = false;
         verdict.replay = test_command(program, plan.seed, &plan.options, first.path());
@@ -63,35 +65,37 @@ pub(super) async fn verify(
     Ok(verdict)
 }
 
-/// The second run's directory.
-fn beside(first: &Path) -> PathBuf {
+/// Returns the directory for the second run, which is the first run's path with `~` appended.
+fn second_run_dir(first: &Path) -> PathBuf {
     let name = first.file_name().unwrap_or_default().to_string_lossy();
     first.with_file_name(format!("{name}~"))
 }
 
-/// It holds nothing that the first run does not; that it stays is no harm.
-fn remove(second: &Path) {
+/// Removes the second run's directory. Errors are ignored, because a leftover directory is
+/// harmless.
+fn remove_second_run(second: &Path) {
     let _ = remove_tree(second);
 }
 
-fn compared(first: &RunDir, second: &RunDir) -> Result<Comparison, RunDirError> {
-    compare(&mut first.read_journal()?, &mut second.read_journal()?)
+fn compare_runs(first: &RunDir, second: &RunDir) -> Result<Comparison, RunDirError> {
+    compare_journals(&mut first.read_journal()?, &mut second.read_journal()?)
 }
 
-fn check_of(comparison: &Comparison, second: &Path) -> CheckResult {
-    let sentence = in_a_sentence(comparison);
+fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
+    let summary = format_summary(comparison);
     match comparison {
-        Comparison::Same { lines, .. } => {
-            CheckResult::valid(VERIFY_CHECK, sentence).with_figure("journal_lines", *lines)
+        Comparison::Identical { lines, .. } => {
+            CheckResult::valid(REPLAY_CHECK_NAME, summary).with_stat("journal_lines", *lines)
         }
-        Comparison::Different(divergence) => {
-            let kept = format!("{sentence} The second run is in {}.", second.display());
-            CheckResult::unknown(VERIFY_CHECK, kept).with_figure("differs_at_line", divergence.line)
+        Comparison::Diverged(divergence) => {
+            let message = format!("{summary} The second run is in {}.", second.display());
+            CheckResult::unknown(REPLAY_CHECK_NAME, message)
+                .with_stat("differs_at_line", divergence.line)
         }
     }
 }
 
-/// A check on top of those that a verdict has.
+/// Appends `check` to the document, and updates its overall verdict and summary.
 fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocument {
     verdict.checks.push(check);
     let merged = Verdict::merge(verdict.checks.iter().map(|c| c.verdict));
@@ -108,19 +112,19 @@ mod tests {
     use crate::replay::Divergence;
 
     fn divergence() -> Comparison {
-        Comparison::Different(Box::new(Divergence {
+        Comparison::Diverged(Box::new(Divergence {
             line: 812,
             time_ns: 12_034_000_000,
             first: Some("12.034000000 s  n2 sends message 7 to n0: {\"ids\":[3,9]}".to_owned()),
             second: None,
-            about: vec!["n2".to_owned(), "n0".to_owned()],
-            before: vec![],
+            endpoints: vec!["n2".to_owned(), "n0".to_owned()],
+            context: vec![],
         }))
     }
 
     #[test]
-    fn the_check_shows_the_first_difference() {
-        let check = check_of(&divergence(), Path::new("runs/echo/x~"));
+    fn replay_check_reports_first_difference() {
+        let check = replay_check(&divergence(), Path::new("runs/echo/x~"));
         assert_eq!(check.verdict, Verdict::Unknown);
         assert_eq!(
             check.summary,
@@ -128,26 +132,26 @@ mod tests {
              sends message 7 to n0: {\"ids\":[3,9]}` in the first run and missing in the second. \
              The second run is in runs/echo/x~."
         );
-        let Comparison::Different(mut later) = divergence() else {
-            panic!("they differ");
+        let Comparison::Diverged(mut later) = divergence() else {
+            panic!("expected a divergence");
         };
         later.second = later
             .first
             .as_ref()
             .map(|line| line.replace("12.034", "12.035"));
-        let check = check_of(&Comparison::Different(later), Path::new("x~"));
+        let check = replay_check(&Comparison::Diverged(later), Path::new("x~"));
         assert_eq!(
             check.summary,
             "A second run of the same plan diverged: journal line 812, `n2 sends message 7 to n0: \
              {\"ids\":[3,9]}`, occurred at 12.034000000 s in the first run and at 12.035000000 s \
              in the second. The second run is in x~."
         );
-        let same = Comparison::Same {
+        let same = Comparison::Identical {
             lines: 1234,
             hash: "blake3:0".to_owned(),
-            cut_off: false,
+            truncated: false,
         };
-        let check = check_of(&same, Path::new("x"));
+        let check = replay_check(&same, Path::new("x"));
         assert_eq!(check.verdict, Verdict::Valid);
         assert_eq!(
             check.summary,

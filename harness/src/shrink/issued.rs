@@ -2,20 +2,20 @@
 
 use workloads::Event;
 
-use super::Operation;
+use super::OperationId;
 use crate::plan::Plan;
 
 /// Collects the operations of the main phase during a run.
 #[derive(Debug)]
-pub struct Issued<'a> {
+pub struct OperationCollector<'a> {
     plan: &'a Plan,
     /// Number of operations issued so far, by client.
     counts: Vec<u64>,
-    operations: Vec<Operation>,
+    operations: Vec<OperationId>,
 }
 
-impl<'a> Issued<'a> {
-    /// For a run of this plan.
+impl<'a> OperationCollector<'a> {
+    /// Creates a collector for a run of `plan`.
     #[must_use]
     pub fn new(plan: &'a Plan) -> Self {
         Self {
@@ -25,25 +25,23 @@ impl<'a> Issued<'a> {
         }
     }
 
-    /// Takes an event of the run.
-    pub fn take(&mut self, event: &Event) {
+    /// Records `event` if it is an invocation in the main phase.
+    pub fn on_event(&mut self, event: &Event) {
         let Event::Invoke(op) = event else { return };
         if op.is_final {
             return;
         }
-        // A client's process number grows by the number of clients.
+        // A client's process id only ever increases by the number of clients, so the remainder
+        // identifies the client.
         let client = (op.process % self.counts.len() as u64) as usize;
-        let number = self
-            .plan
-            .left_out
-            .number_of_nth(client, self.counts[client]);
+        let number = self.plan.left_out.nth_issued(client, self.counts[client]);
         self.counts[client] += 1;
         self.operations.push((client, number));
     }
 
-    /// The operations in order of invocation.
+    /// Returns the collected operations in invocation order.
     #[must_use]
-    pub fn into_operations(self) -> Vec<Operation> {
+    pub fn into_operations(self) -> Vec<OperationId> {
         self.operations
     }
 }

@@ -1,14 +1,14 @@
-//! Shrinks a plan to a smaller one that fails the same check. A history is shrunk to its witness by
-//! the checker's `judge::minimize`.
+//! Shrinks a failing plan to a smaller one that fails the same check. Histories are minimized
+//! separately, by the checker.
 //!
-//! A [`Shrinker`] reduces one part of the plan after the other by
-//! [`delta_debug`](checker::delta_debug()); the caller runs the plans. Every reduction is stored in
-//! the plan, so the last plan that failed can be run by itself.
+//! A [`Shrinker`] reduces each part of the plan in turn with
+//! [`delta_debug`](checker::delta_debug()), and the caller runs the candidate plans. Every
+//! reduction is stored in the plan, so the final plan reproduces the failure without the shrinker.
 //!
-//! - `step`: the parts of a plan, and how each is reduced.
-//! - `size`: the size of a plan, for reports.
-//! - `target`: the failure that a smaller run must reproduce.
-//! - `issued`: the operations that a run issued.
+//! - `step` defines the parts of a plan and how each is reduced.
+//! - `size` measures a plan, for reports.
+//! - `target` identifies the failure that a smaller run must reproduce.
+//! - `issued` collects the operations that a run issued.
 
 mod issued;
 mod size;
@@ -18,73 +18,76 @@ mod target;
 use std::collections::BTreeSet;
 
 use crate::plan::Plan;
-pub use issued::Issued;
-pub use size::Size;
-use step::Step;
-pub use target::Target;
+pub use issued::OperationCollector;
+pub use size::PlanSize;
+use step::ShrinkStep;
+pub use target::FailureSignature;
 
-/// An operation of the main phase: the index of its client, and its number there.
-pub type Operation = (usize, u64);
+/// Identifies an operation of the main phase by (client index, operation number).
+pub type OperationId = (usize, u64);
 
-/// Result of running a plan.
+/// The outcome of running a candidate plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Trial {
-    /// The same check failed in the same way; these operations were issued in the main phase.
-    Fails(Vec<Operation>),
+pub enum TrialOutcome {
+    /// The failure was reproduced. Contains the operations that were issued in the main phase.
+    Reproduced(Vec<OperationId>),
     /// The failure was not reproduced.
-    Passes,
+    NotReproduced,
 }
 
-/// Result of one step of shrinking.
+/// The total reduction achieved by one shrinking step.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Row {
-    /// The part that was reduced.
+pub struct StepSummary {
+    /// The name of the part that was reduced.
     pub step: &'static str,
-    /// Its size before.
+    /// The size of that part in the original plan.
     pub from: String,
-    /// Its size after.
+    /// The size of that part in the smallest plan.
     pub to: String,
-    /// Number of runs.
+    /// Number of runs that the step used.
     pub runs: u32,
 }
 
-/// The search for a smaller plan.
+/// A search for the smallest plan that reproduces a failure.
 #[derive(Debug)]
 pub struct Shrinker {
-    first: (Plan, usize),
+    original: (Plan, usize),
     best: Plan,
-    operations: Vec<Operation>,
+    operations: Vec<OperationId>,
     /// Hashes of plans that passed.
     passed: BTreeSet<[u8; 32]>,
     /// Number of runs so far, by step.
-    runs: [u32; Step::ALL.len()],
-    /// Whether the caller ended the search.
+    runs: [u32; ShrinkStep::ALL.len()],
+    /// Whether the caller cancelled the search.
     is_stopped: bool,
 }
 
 impl Shrinker {
-    /// Begins with a plan that fails, and the operations issued in its run.
+    /// Creates a shrinker from a failing plan and the operations that its run issued.
     #[must_use]
-    pub fn new(plan: Plan, operations: Vec<Operation>) -> Self {
+    pub fn new(plan: Plan, operations: Vec<OperationId>) -> Self {
         Self {
-            first: (plan.clone(), operations.len()),
+            original: (plan.clone(), operations.len()),
             best: plan,
             operations,
             passed: BTreeSet::new(),
-            runs: [0; Step::ALL.len()],
+            runs: [0; ShrinkStep::ALL.len()],
             is_stopped: false,
         }
     }
 
-    /// Repeats all steps until none reduces anything. `run` runs a plan, given the search so far,
-    /// or ends the search by `None`. Returns whether the search came to its end.
-    pub fn shrink(&mut self, mut run: impl FnMut(&Plan, &Self) -> Option<Trial>) -> bool {
+    /// Repeats all steps until none of them reduces the plan further. Returns false if the search
+    /// was cancelled first.
+    ///
+    /// `run` receives a candidate plan and the current state of the search. It runs the plan and
+    /// returns the outcome, or returns `None` to cancel the search.
+    pub fn shrink(&mut self, mut run: impl FnMut(&Plan, &Self) -> Option<TrialOutcome>) -> bool {
         loop {
             let before = self.best.clone();
-            for (at, step) in Step::ALL.into_iter().enumerate() {
+            for (at, step) in ShrinkStep::ALL.into_iter().enumerate() {
                 let (best, operations) = (self.best.clone(), self.operations.clone());
                 step.reduce(&best, &operations, &mut |edit| {
-                    self.fails(edit(&self.best), at, &mut run)
+                    self.try_candidate(edit(&self.best), at, &mut run)
                 });
             }
             if self.is_stopped || self.best == before {
@@ -93,72 +96,72 @@ impl Shrinker {
         }
     }
 
-    /// Whether a plan fails; then it is the best.
-    fn fails(
+    /// Returns true if `plan` reproduces the failure, and then keeps it as the best plan.
+    fn try_candidate(
         &mut self,
         plan: Plan,
         step: usize,
-        run: &mut dyn FnMut(&Plan, &Self) -> Option<Trial>,
+        run: &mut dyn FnMut(&Plan, &Self) -> Option<TrialOutcome>,
     ) -> bool {
-        if self.is_stopped || plan == self.best || self.passed.contains(&hash(&plan)) {
+        if self.is_stopped || plan == self.best || self.passed.contains(&plan_hash(&plan)) {
             return plan == self.best;
         }
         let trial = run(&plan, self);
         self.is_stopped = trial.is_none();
         self.runs[step] += u32::from(trial.is_some());
         match trial {
-            Some(Trial::Fails(operations)) => {
+            Some(TrialOutcome::Reproduced(operations)) => {
                 (self.best, self.operations) = (plan, operations);
                 true
             }
-            Some(Trial::Passes) => {
-                self.passed.insert(hash(&plan));
+            Some(TrialOutcome::NotReproduced) => {
+                self.passed.insert(plan_hash(&plan));
                 false
             }
             None => false,
         }
     }
 
-    /// The smallest plan so far that fails.
+    /// Returns the smallest failing plan found so far.
     #[must_use]
     pub fn best(&self) -> &Plan {
         &self.best
     }
 
-    /// Number of plans that were run.
+    /// Returns the number of candidate plans that were run.
     #[must_use]
-    pub fn runs(&self) -> u32 {
+    pub fn run_count(&self) -> u32 {
         self.runs.iter().sum()
     }
 
-    /// Size of the run before and after.
+    /// Returns the sizes of the original plan and of the smallest plan found so far.
     #[must_use]
-    pub fn sizes(&self) -> (Size, Size) {
-        let (plan, operations) = &self.first;
+    pub fn sizes(&self) -> (PlanSize, PlanSize) {
+        let (plan, operations) = &self.original;
         (
-            Size::of(plan, *operations),
-            Size::of(&self.best, self.operations.len()),
+            PlanSize::new(plan, *operations),
+            PlanSize::new(&self.best, self.operations.len()),
         )
     }
 
-    /// Results of all steps that needed runs.
+    /// Returns a summary of each step that ran at least one plan.
     #[must_use]
-    pub fn table(&self) -> Vec<Row> {
-        let tried = Step::ALL.into_iter().zip(self.runs);
-        let (first, operations) = &self.first;
+    pub fn step_summaries(&self) -> Vec<StepSummary> {
+        let tried = ShrinkStep::ALL.into_iter().zip(self.runs);
+        let (first, operations) = &self.original;
         tried
             .filter(|(_, runs)| *runs > 0)
-            .map(|(step, runs)| Row {
+            .map(|(step, runs)| StepSummary {
                 step: step.name(),
-                from: step.measure(first, *operations),
-                to: step.measure(&self.best, self.operations.len()),
+                from: step.format_size(first, *operations),
+                to: step.format_size(&self.best, self.operations.len()),
                 runs,
             })
             .collect()
     }
 }
 
-fn hash(plan: &Plan) -> [u8; 32] {
+fn plan_hash(plan: &Plan) -> [u8; 32] {
     let text = serde_json::to_vec(plan).unwrap_or_default();
     *blake3::hash(&text).as_bytes()
 }

@@ -4,23 +4,23 @@ use std::fmt;
 
 use crate::plan::{Plan, PlannedFault};
 
-/// Size of a run.
+/// The size of a plan in each of the main dimensions that shrinking reduces.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Size {
+pub struct PlanSize {
     /// Number of operations issued in the main phase.
     pub operations: usize,
     /// Number of planned faults.
     pub faults: usize,
     /// Number of nodes.
     pub nodes: usize,
-    /// Length of the main phase.
+    /// Duration of the main phase, in seconds.
     pub time_limit_s: f64,
 }
 
-impl Size {
-    /// The size of a plan in whose run this number of operations was issued.
+impl PlanSize {
+    /// Measures `plan`, whose run issued `operations` operations.
     #[must_use]
-    pub fn of(plan: &Plan, operations: usize) -> Self {
+    pub fn new(plan: &Plan, operations: usize) -> Self {
         Self {
             operations,
             faults: plan.faults.len(),
@@ -29,14 +29,15 @@ impl Size {
         }
     }
 
-    pub(super) fn seconds(&self) -> String {
-        seconds(self.time_limit_s)
+    /// Formats the duration of the main phase, such as `1.5 s`.
+    pub(super) fn format_time_limit(&self) -> String {
+        format_seconds(self.time_limit_s)
     }
 }
 
-impl fmt::Display for Size {
+impl fmt::Display for PlanSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let count = |n: usize, noun: &str| match n {
+        let pluralize = |n: usize, noun: &str| match n {
             0 => format!("no {noun}s"),
             1 => format!("1 {noun}"),
             _ => format!("{n} {noun}s"),
@@ -44,22 +45,22 @@ impl fmt::Display for Size {
         write!(
             f,
             "{}, {}, {}, {}",
-            count(self.operations, "operation"),
-            count(self.faults, "fault"),
-            count(self.nodes, "node"),
-            self.seconds()
+            pluralize(self.operations, "operation"),
+            pluralize(self.faults, "fault"),
+            pluralize(self.nodes, "node"),
+            self.format_time_limit()
         )
     }
 }
 
-/// Total length of all faults.
-pub(super) fn fault_seconds(plan: &Plan) -> String {
-    let total_ms: u64 = plan.faults.iter().map(PlannedFault::length_ms).sum();
-    seconds(total_ms as f64 / 1000.0)
+/// Formats the total duration of all faults in `plan`.
+pub(super) fn format_fault_duration(plan: &Plan) -> String {
+    let total_ms: u64 = plan.faults.iter().map(PlannedFault::duration_ms).sum();
+    format_seconds(total_ms as f64 / 1000.0)
 }
 
-/// What the network does to messages, without faults.
-pub(super) fn network(plan: &Plan) -> String {
+/// Describes the network's baseline latency, loss and duplication, excluding injected faults.
+pub(super) fn describe_network(plan: &Plan) -> String {
     let options = &plan.options;
     let mut words = Vec::new();
     if let Some(latency_ms) = options.latency {
@@ -78,6 +79,6 @@ pub(super) fn network(plan: &Plan) -> String {
 }
 
 /// Formats seconds with at most three decimals.
-fn seconds(s: f64) -> String {
+fn format_seconds(s: f64) -> String {
     format!("{} s", (s * 1000.0).round() / 1000.0)
 }

@@ -6,40 +6,41 @@ use checker::Verdict;
 use checker::run::CheckResult;
 use results::VerdictDocument;
 
-/// A failing check, with the kind of its first anomaly.
+/// Identifies a failure by the name of the failed check and the kind of its first anomaly.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Target {
+pub struct FailureSignature {
     check: String,
     anomaly: Option<String>,
 }
 
-impl Target {
-    /// The failure of this run.
+impl FailureSignature {
+    /// Returns the signature of the first failed check in `verdict`.
     ///
     /// # Errors
-    /// An explanation, if no check fails.
-    pub fn of(verdict: &VerdictDocument) -> Result<Self, String> {
-        let was = match verdict.verdict {
+    ///
+    /// Returns a message for the user if no check failed.
+    pub fn from_verdict(verdict: &VerdictDocument) -> Result<Self, String> {
+        let label = match verdict.verdict {
             Verdict::Unknown => format!("UNKNOWN ({})", verdict.summary),
             other => other.label().to_owned(),
         };
-        Self::of_checks(&verdict.checks)
-            .ok_or_else(|| format!("its result is {was}, and only a failed run can be shrunk"))
+        Self::from_checks(&verdict.checks)
+            .ok_or_else(|| format!("its result is {label}, and only a failed run can be shrunk"))
     }
 
-    /// The first of these checks that fails.
+    /// Returns the signature of the first failed check, or `None` if no check failed.
     #[must_use]
-    pub fn of_checks(checks: &[CheckResult]) -> Option<Self> {
+    pub fn from_checks(checks: &[CheckResult]) -> Option<Self> {
         let check = checks.iter().find(|c| c.verdict == Verdict::Invalid)?;
         Some(Self {
             check: check.name.clone(),
-            anomaly: first_kind(check).map(str::to_owned),
+            anomaly: first_anomaly_kind(check).map(str::to_owned),
         })
     }
 
-    /// Whether these checks fail in the same way.
+    /// Returns true if the same check fails in `checks` with the same kind of anomaly.
     #[must_use]
-    pub fn is_shown_by(&self, checks: &[CheckResult]) -> bool {
+    pub fn matches(&self, checks: &[CheckResult]) -> bool {
         let same_kind = |check: &CheckResult| match &self.anomaly {
             Some(kind) => check.anomalies.iter().any(|a| a.kind == *kind),
             None => true,
@@ -50,11 +51,11 @@ impl Target {
     }
 }
 
-fn first_kind(check: &CheckResult) -> Option<&str> {
+fn first_anomaly_kind(check: &CheckResult) -> Option<&str> {
     check.anomalies.first().map(|a| a.kind.as_str())
 }
 
-impl fmt::Display for Target {
+impl fmt::Display for FailureSignature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.anomaly {
             Some(kind) => write!(f, "the check `{}` fails with {kind}", self.check),
@@ -73,20 +74,20 @@ mod tests {
     }
 
     #[test]
-    fn a_smaller_run_must_show_the_same_kind_of_anomaly_in_the_same_check() {
+    fn signature_requires_same_check_and_anomaly_kind() {
         let checks = [
             CheckResult::valid("crash", "none"),
             invalid("counter", "lost-add"),
         ];
-        let target = Target::of_checks(&checks).expect("something is wrong");
+        let target = FailureSignature::from_checks(&checks).expect("a failed check");
         assert_eq!(
             target.to_string(),
             "the check `counter` fails with lost-add"
         );
-        assert!(target.is_shown_by(&checks));
-        assert!(!target.is_shown_by(&checks[..1]));
-        assert!(!target.is_shown_by(&[invalid("counter", "phantom")]));
-        assert!(!target.is_shown_by(&[invalid("set", "lost-add")]));
-        assert_eq!(Target::of_checks(&checks[..1]), None);
+        assert!(target.matches(&checks));
+        assert!(!target.matches(&checks[..1]));
+        assert!(!target.matches(&[invalid("counter", "phantom")]));
+        assert!(!target.matches(&[invalid("set", "lost-add")]));
+        assert_eq!(FailureSignature::from_checks(&checks[..1]), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Shrinking against an oracle that knows the cause of a failure.
+//! Tests the shrinker against an oracle that knows the cause of the failure.
 
 use proptest::prelude::*;
 use workloads::RunOptions;
@@ -8,37 +8,37 @@ use workloads::random::Seed;
 use super::*;
 use crate::plan::PlannedFault;
 
-/// The parts without which a plan does not fail.
+/// The minimal conditions under which a plan fails.
 #[derive(Debug, Clone)]
-struct Planted {
-    /// By kind and beginning.
+struct FailureOracle {
+    /// The required faults, identified by kind and start time.
     faults: Vec<(Fault, u64)>,
-    operations: Vec<Operation>,
+    operations: Vec<OperationId>,
     nodes: usize,
     time_ms: u64,
     latency: bool,
 }
 
-/// Time at which a client issues an operation, in milliseconds.
-fn time_ms((client, number): Operation) -> u64 {
+/// Returns the time at which an operation is issued, in milliseconds.
+fn issue_time_ms((client, number): OperationId) -> u64 {
     number * 200 + client as u64 * 10
 }
 
-/// The operations issued in a run of this plan.
-fn issued(plan: &Plan) -> Vec<Operation> {
+/// Returns the operations that a run of `plan` would issue.
+fn issued_operations(plan: &Plan) -> Vec<OperationId> {
     let limit_ms = (plan.options.time_limit * 1000.0).round() as u64;
     let all = (0..plan.options.client_count()).flat_map(|client| {
         (0..)
             .map(move |n| (client, n))
-            .take_while(move |op| time_ms(*op) < limit_ms)
+            .take_while(move |op| issue_time_ms(*op) < limit_ms)
     });
     all.filter(|&(client, number)| !plan.left_out.contains(client, number))
         .collect()
 }
 
-impl Planted {
+impl FailureOracle {
     fn fails(&self, plan: &Plan) -> bool {
-        let operations = issued(plan);
+        let operations = issued_operations(plan);
         let has = |(kind, begin): &(Fault, u64)| {
             plan.faults
                 .iter()
@@ -65,31 +65,31 @@ fn plan(seed: u64) -> Plan {
         explore: Some(8),
         ..RunOptions::default()
     };
-    Plan::draw(vec!["./node".to_owned()], Seed(seed), options).expect("a plan")
+    Plan::generate(vec!["./node".to_owned()], Seed(seed), options).expect("a plan")
 }
 
-fn shrink(plan: &Plan, planted: &Planted) -> Shrinker {
-    let mut shrinker = Shrinker::new(plan.clone(), issued(plan));
-    let is_complete = shrinker.shrink(|candidate, so_far| {
-        assert!(so_far.runs() < 2000, "it goes on and on");
-        Some(if planted.fails(candidate) {
-            Trial::Fails(issued(candidate))
+fn shrink(plan: &Plan, oracle: &FailureOracle) -> Shrinker {
+    let mut shrinker = Shrinker::new(plan.clone(), issued_operations(plan));
+    let is_complete = shrinker.shrink(|candidate, state| {
+        assert!(state.run_count() < 2000, "shrinking does not terminate");
+        Some(if oracle.fails(candidate) {
+            TrialOutcome::Reproduced(issued_operations(candidate))
         } else {
-            Trial::Passes
+            TrialOutcome::NotReproduced
         })
     });
     assert!(is_complete);
     shrinker
 }
 
-fn name(fault: &PlannedFault) -> (Fault, u64) {
+fn fault_key(fault: &PlannedFault) -> (Fault, u64) {
     (fault.fault, fault.begin_ns)
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn what_was_planted_is_what_is_left(
+    fn shrinks_to_minimal_cause(
         seed in 0..1000u64,
         picks in prop::collection::vec(any::<prop::sample::Index>(), 0..3),
         operations in prop::collection::btree_set((0..5usize, 0..80u64), 0..4),
@@ -98,19 +98,19 @@ proptest! {
         latency in any::<bool>(),
     ) {
         let plan = plan(seed);
-        let names = picks.iter().map(|p| name(p.get(&plan.faults)));
+        let names = picks.iter().map(|p| fault_key(p.get(&plan.faults)));
         let mut faults: Vec<(Fault, u64)> = names.collect();
         faults.sort_unstable();
         faults.dedup();
         let operations = operations.into_iter().collect();
-        let planted = Planted { faults, operations, nodes, time_ms, latency };
+        let planted = FailureOracle { faults, operations, nodes, time_ms, latency };
         let shrinker = shrink(&plan, &planted);
         let best = shrinker.best();
         prop_assert!(planted.fails(best));
-        let mut left: Vec<(Fault, u64)> = best.faults.iter().map(name).collect();
+        let mut left: Vec<(Fault, u64)> = best.faults.iter().map(fault_key).collect();
         left.sort_unstable();
         prop_assert_eq!(&left, &planted.faults);
-        prop_assert_eq!(&issued(best), &planted.operations);
+        prop_assert_eq!(&issued_operations(best), &planted.operations);
         let clients = planted.operations.iter().map(|op| op.0 + 1).max().unwrap_or(1);
         let hit = best.faults.iter().flat_map(|f| f.action.nodes());
         let concerned = hit.max().map_or(1, |n| n + 1);
@@ -119,25 +119,25 @@ proptest! {
         prop_assert_eq!(best.options.loss, 0.0);
         prop_assert_eq!(best.options.latency.is_some(), latency);
         prop_assert_eq!(best.options.explore, None);
-        prop_assert!(best.faults.iter().all(|f| f.length_ms() <= 1));
-        prop_assert!(shrinker.runs() < 300, "{} runs", shrinker.runs());
+        prop_assert!(best.faults.iter().all(|f| f.duration_ms() <= 1));
+        prop_assert!(shrinker.run_count() < 300, "{} runs", shrinker.run_count());
     }
 }
 
 #[test]
-fn the_table_lists_every_reduction() {
+fn summaries_list_every_reduction() {
     let plan = plan(7);
-    let planted = Planted {
-        faults: vec![name(&plan.faults[2])],
+    let oracle = FailureOracle {
+        faults: vec![fault_key(&plan.faults[2])],
         operations: vec![(0, 3), (1, 17)],
         nodes: 2,
         time_ms: 0,
         latency: false,
     };
-    let shrinker = shrink(&plan, &planted);
+    let shrinker = shrink(&plan, &oracle);
     let (from, to) = shrinker.sizes();
-    let mut text = format!("{from} to {to} in {} runs\n", shrinker.runs());
-    for row in shrinker.table() {
+    let mut text = format!("{from} to {to} in {} runs\n", shrinker.run_count());
+    for row in shrinker.step_summaries() {
         text.push_str(&format!(
             "{}: {} > {}, {} runs\n",
             row.step, row.from, row.to, row.runs
@@ -158,25 +158,25 @@ fn the_table_lists_every_reduction() {
 }
 
 #[test]
-fn a_plan_that_fails_by_itself_is_stripped_quickly() {
-    let planted = Planted {
+fn unconditional_failure_shrinks_in_few_runs() {
+    let oracle = FailureOracle {
         faults: vec![],
         operations: vec![],
         nodes: 1,
         time_ms: 0,
         latency: false,
     };
-    let shrinker = shrink(&plan(1), &planted);
+    let shrinker = shrink(&plan(1), &oracle);
     assert_eq!(
         shrinker.sizes().1.to_string(),
         "no operations, no faults, 1 node, 0.01 s"
     );
-    assert_eq!(shrinker.runs(), 6);
+    assert_eq!(shrinker.run_count(), 6);
 }
 
-/// A broken node of the zoo, under several faults at once, simulated in this process.
+/// Shrinks a simulated run of a buggy reference node under several simultaneous faults.
 #[test]
-fn a_lost_element_of_a_node_that_never_retries_needs_one_cut_and_one_operation() {
+fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
     let options = RunOptions {
         workload: "broadcast".to_owned(),
         node_count: 5,
@@ -189,24 +189,23 @@ fn a_lost_element_of_a_node_that_never_retries_needs_one_cut_and_one_operation()
         recovery: 2.0,
         ..RunOptions::default()
     };
-    let plan = Plan::draw(vec!["node".to_owned()], Seed(11), options).expect("a plan");
+    let plan = Plan::generate(vec!["node".to_owned()], Seed(11), options).expect("a plan");
     let attempt = |plan: &Plan| {
-        let mut issued = Issued::new(plan);
-        let mut watcher = |event: &workloads::Event| issued.take(event);
-        let judgement =
-            crate::run::simulate_plan(plan, "broadcast", Some("no-retry"), &mut watcher);
-        let checks = judgement.expect("a run").checks;
+        let mut issued = OperationCollector::new(plan);
+        let mut watcher = |event: &workloads::Event| issued.on_event(event);
+        let report = crate::run::simulate_plan(plan, "broadcast", Some("no-retry"), &mut watcher);
+        let checks = report.expect("a run").checks;
         (issued.into_operations(), checks)
     };
     let (operations, checks) = attempt(&plan);
-    let target = Target::of_checks(&checks).expect("something is lost");
+    let target = FailureSignature::from_checks(&checks).expect("a lost element");
     let mut shrinker = Shrinker::new(plan, operations);
     shrinker.shrink(|candidate, _| {
         let (operations, checks) = attempt(candidate);
-        Some(if target.is_shown_by(&checks) {
-            Trial::Fails(operations)
+        Some(if target.matches(&checks) {
+            TrialOutcome::Reproduced(operations)
         } else {
-            Trial::Passes
+            TrialOutcome::NotReproduced
         })
     });
     assert_eq!(
@@ -215,13 +214,13 @@ fn a_lost_element_of_a_node_that_never_retries_needs_one_cut_and_one_operation()
     );
     let (from, to) = shrinker.sizes();
     assert_eq!(
-        format!("{from} to {to} in {} runs", shrinker.runs()),
+        format!("{from} to {to} in {} runs", shrinker.run_count()),
         "415 operations, 16 faults, 5 nodes, 20 s to 1 operation, 1 fault, 2 nodes, 1.327 s in \
          52 runs"
     );
     let best = shrinker.best();
     assert!(
-        target.is_shown_by(&attempt(best).1),
-        "the smallest plan fails by itself"
+        target.matches(&attempt(best).1),
+        "the smallest plan should reproduce the failure"
     );
 }

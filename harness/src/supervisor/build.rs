@@ -1,25 +1,26 @@
-//! Builds: a copy of a directory, and a command that runs to its end in it.
+//! Helpers for building a program: copying its directory and running a command to completion.
 
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
-use results::run_dir::open_regular;
+use results::run_dir::open_regular_file;
 use tokio::sync::mpsc;
 
-use super::{ExitStatus, Limits, NodeEventKind, Program, StderrLog, Supervisor};
-use crate::stop::Cause;
+use super::{ExitStatus, NodeEventKind, NodeLimits, Program, StderrLog, Supervisor};
+use crate::stop::StopReason;
 
-/// Directories that no program needs.
-const LEFT_OUT: &[&str] = &[".git", "runs"];
+/// Names of directories that are not copied.
+const EXCLUDED_DIRS: &[&str] = &[".git", "runs"];
 
-/// Maximum size of what is handed in.
+/// Maximum total size of a submission.
 pub(crate) const MAX_COPY_BYTES: u64 = 2 << 30;
 
-/// Copies a regular file, without its set-user-id bit; the number of its bytes.
+/// Copies a regular file of at most `max_bytes`, and returns the number of bytes copied. The
+/// setuid, setgid and sticky bits are cleared. Fails if `to` exists.
 pub(crate) fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
-    let mut file = open_regular(from, max_bytes)?;
+    let mut file = open_regular_file(from, max_bytes)?;
     let mode = file.metadata()?.mode() & 0o777;
     io::copy(
         &mut file,
@@ -31,64 +32,67 @@ pub(crate) fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u6
     )
 }
 
-/// Copies files, directories and symbolic links, which it does not follow.
+/// Recursively copies a directory, except for `.git` and `runs`, up to `MAX_COPY_BYTES` in total.
+/// Symbolic links are copied, not followed.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    copy_within(from, to, MAX_COPY_BYTES).map(drop)
+    copy_tree_with_quota(from, to, MAX_COPY_BYTES).map(drop)
 }
 
-/// The number of bytes that are left afterwards.
-fn copy_within(from: &Path, to: &Path, mut left_bytes: u64) -> io::Result<u64> {
+/// Copies a directory within a byte quota, and returns the remaining quota.
+fn copy_tree_with_quota(from: &Path, to: &Path, mut remaining_bytes: u64) -> io::Result<u64> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let name = entry.file_name();
-        if LEFT_OUT.iter().any(|left_out| name == *left_out) {
+        if EXCLUDED_DIRS.iter().any(|excluded| name == *excluded) {
             continue;
         }
         let (source, target) = (entry.path(), to.join(&name));
         let kind = entry.file_type()?;
         if kind.is_dir() {
-            left_bytes = copy_within(&source, &target, left_bytes)?;
+            remaining_bytes = copy_tree_with_quota(&source, &target, remaining_bytes)?;
         } else if kind.is_symlink() {
             std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
         } else if kind.is_file() {
-            left_bytes = left_bytes.saturating_sub(copy_file(&source, &target, left_bytes)?);
+            remaining_bytes =
+                remaining_bytes.saturating_sub(copy_file(&source, &target, remaining_bytes)?);
         }
     }
-    Ok(left_bytes)
+    Ok(remaining_bytes)
 }
 
-/// A command that did not exit with 0.
-pub(crate) struct Unfinished {
-    pub(crate) why: String,
+/// The error for a command that failed to start or did not exit with code 0.
+pub(crate) struct CommandError {
+    pub(crate) reason: String,
     pub(crate) status: Option<ExitStatus>,
-    /// The failure of the machine that is to blame, if there is one.
-    pub(crate) machine: Option<Cause>,
+    /// The host failure that caused the error, if any.
+    pub(crate) host_failure: Option<StopReason>,
     /// The last lines of stdout and of stderr.
     pub(crate) output: Vec<String>,
 }
 
-/// Runs a command with a limit of processor time. Its output goes to `logs`, under its name.
-pub(crate) async fn run_to_end(
+/// Runs a command to completion under the CPU time limit `cpu`. Its output is written to
+/// `NAME.stdout.log` and `NAME.stderr.log` in `logs`.
+pub(crate) async fn run_to_completion(
     program: &Program,
     name: &str,
     logs: &Path,
     cpu: Duration,
-) -> Result<(), Unfinished> {
+) -> Result<(), CommandError> {
     let (sender, mut events) = mpsc::channel(64);
-    let failed = |error: io::Error| Unfinished {
-        why: error.to_string(),
+    let failed = |error: io::Error| CommandError {
+        reason: error.to_string(),
         status: None,
-        machine: Some(Cause::Machine(error.to_string())),
+        host_failure: Some(StopReason::HostFailure(error.to_string())),
         output: Vec::new(),
     };
-    let limits = Limits {
-        cpu,
-        ..Limits::default()
+    let limits = NodeLimits {
+        max_cpu_time: cpu,
+        ..NodeLimits::default()
     };
     let log = StderrLog::open(
         &logs.join(format!("{name}.stdout.log")),
-        limits.stderr_bytes,
+        limits.max_stderr_bytes,
         limits.stderr_tail_lines,
     );
     let mut stdout = log.map_err(failed)?;
@@ -96,12 +100,12 @@ pub(crate) async fn run_to_end(
     let supervisor = Supervisor::new(program, logs, &names, limits, sender);
     let mut supervisor = supervisor.map_err(failed)?;
     supervisor.start(0);
-    let mut machine = None;
+    let mut host_failure = None;
     let end = async {
         while let Some(event) = events.recv().await {
             match event.kind {
                 NodeEventKind::StartFailed(error) => {
-                    machine = Cause::of_start(&error);
+                    host_failure = StopReason::from_start_error(&error);
                     let hint = error.hint().map(|hint| format!("; {hint}"));
                     return Err(format!("{error}{}", hint.unwrap_or_default()));
                 }
@@ -119,16 +123,16 @@ pub(crate) async fn run_to_end(
     };
     let ended = end.await;
     supervisor.shutdown().await;
-    let why = match &ended {
+    let reason = match &ended {
         Ok(ExitStatus::Code(0)) => return Ok(()),
         Ok(ExitStatus::Code(code)) => format!("it exited with code {code}"),
         Ok(_) => "it was ended by a signal".to_owned(),
-        Err(why) => why.clone(),
+        Err(reason) => reason.clone(),
     };
-    Err(Unfinished {
-        why,
+    Err(CommandError {
+        reason,
         status: ended.ok(),
-        machine: machine.or_else(|| Cause::of_full_disk(logs)),
+        host_failure: host_failure.or_else(|| StopReason::detect_full_disk(logs)),
         output: [stdout.tail(), supervisor.stderr_tail(0)].concat(),
     })
 }

@@ -1,39 +1,47 @@
-//! A cache of process tables for concurrent sweeps. Reading one is slow on a machine with thousands
-//! of processes, so a blocking thread does it, and callers that wait meanwhile share the next one.
+//! A cache of the process table, shared by concurrent sweeps.
+//!
+//! Reading the table is slow on a machine with thousands of processes, so it is done on a blocking
+//! thread. Callers that arrive during a read share the next one.
 
-#![expect(clippy::disallowed_methods, reason = "how old a table is")]
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the age of a table is measured in real time"
+)]
 
 use super::process_table::ProcessTable;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-/// The latest process table.
+/// A cache that holds the most recently read process table.
 #[derive(Default)]
 pub(super) struct ProcessTableCache {
     latest: Mutex<Option<(Instant, Arc<ProcessTable>)>>,
 }
 
 impl ProcessTableCache {
-    /// Returns a table whose reading began after this call.
-    pub(super) async fn take(&self) -> Arc<ProcessTable> {
-        self.not_older_than(Duration::ZERO).await
+    /// Returns a table that was read entirely after this call started.
+    pub(super) async fn get_fresh(&self) -> Arc<ProcessTable> {
+        self.get_with_max_age(Duration::ZERO).await
     }
 
-    /// Returns a table whose reading began less than `age` before this call.
-    pub(super) async fn not_older_than(&self, age: Duration) -> Arc<ProcessTable> {
-        let asked = Instant::now();
+    /// Returns a table whose read started less than `age` before this call.
+    pub(super) async fn get_with_max_age(&self, age: Duration) -> Arc<ProcessTable> {
+        let requested_at = Instant::now();
         let mut latest = self.latest.lock().await;
-        if let Some((_, table)) = latest.as_ref().filter(|(begun, _)| *begun + age > asked) {
+        if let Some((_, table)) = latest
+            .as_ref()
+            .filter(|(read_at, _)| *read_at + age > requested_at)
+        {
             return Arc::clone(table);
         }
-        let begun = Instant::now();
-        // It fails only while the runtime shuts down; an empty table is harmless then.
+        let read_at = Instant::now();
+        // The task fails only during runtime shutdown, when an empty table is harmless.
         let table = tokio::task::spawn_blocking(ProcessTable::read)
             .await
             .unwrap_or_default();
         let table = Arc::new(table);
-        *latest = Some((begun, Arc::clone(&table)));
+        *latest = Some((read_at, Arc::clone(&table)));
         table
     }
 }
@@ -43,12 +51,13 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn concurrent_calls_share_the_next_table_and_never_an_old_one() {
+    async fn concurrent_calls_share_one_fresh_table() {
         let cache = ProcessTableCache::default();
-        let old = cache.take().await;
+        let old = cache.get_fresh().await;
         // Both calls wait for the lock before either can read.
         let gate = cache.latest.lock().await;
-        let (first, second, ()) = tokio::join!(cache.take(), cache.take(), async { drop(gate) });
+        let (first, second, ()) =
+            tokio::join!(cache.get_fresh(), cache.get_fresh(), async { drop(gate) });
         assert!(!Arc::ptr_eq(&first, &old));
         assert!(Arc::ptr_eq(&first, &second));
     }

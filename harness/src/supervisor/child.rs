@@ -10,8 +10,9 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-/// Signals reset to their default action, because nodes inherit ignored ones (under `nohup`, say).
-const DEFAULTED: [Signal; 6] = [
+/// Signals that are reset to their default action, because a child inherits ignored signals (for
+/// example under `nohup`).
+const SIGNALS_TO_RESET: [Signal; 6] = [
     Signal::SIGHUP,
     Signal::SIGINT,
     Signal::SIGQUIT,
@@ -20,12 +21,14 @@ const DEFAULTED: [Signal; 6] = [
     Signal::SIGCHLD,
 ];
 
-/// Gives the process its own session and default signals. On Linux it also dies with the thread
-/// that spawned it, so spawn from a thread that lives as long as the run.
-pub(super) fn prepare(command: &mut Command) {
+/// Configures `command` to start in a new session with default signal dispositions.
+///
+/// On Linux, the child is also killed when the spawning thread exits, so spawn it from a thread
+/// that lives as long as the run.
+pub(super) fn configure_pre_exec(command: &mut Command) {
     let harness = getpid();
-    // SAFETY: `set_up_child` makes system calls only (setsid, sigaction, prctl, getppid), which are
-    // async-signal-safe; it takes no lock and allocates nothing, on errors neither.
+    // SAFETY: `set_up_child` only makes async-signal-safe system calls (setsid, sigaction, prctl,
+    // getppid). It takes no locks and does not allocate, even on errors.
     unsafe {
         command.pre_exec(move || set_up_child(harness));
     }
@@ -33,12 +36,12 @@ pub(super) fn prepare(command: &mut Command) {
 
 fn set_up_child(harness: Pid) -> io::Result<()> {
     setsid()?;
-    for number in DEFAULTED {
-        // SAFETY: the default disposition is no handler, so there is no handler to be unsound.
+    for number in SIGNALS_TO_RESET {
+        // SAFETY: `SIG_DFL` installs no handler, so no user code runs in signal context.
         unsafe { signal(number, SigHandler::SigDfl) }?;
     }
-    crate::system::die_with_parent()?;
-    // The harness may have died before the line above.
+    crate::system::kill_on_parent_death()?;
+    // The harness may have died before the parent-death signal was set.
     if getppid() == harness {
         Ok(())
     } else {

@@ -1,10 +1,12 @@
-//! Events that the supervisor reports, in bounded memory.
+//! Events that the supervisor reports, with backpressure to bound memory use.
 //!
-//! Two bounds work together. The channel itself is bounded, and senders wait in FIFO order. In
-//! addition every node has a credit of `Limits::unread_bytes`: a batch of lines holds a part of it
-//! until the receiver drops the batch. A node that prints without end therefore blocks in `write`
-//! when its credit is used up, long before it could fill the channel for the others. No call of the
-//! receiver on the supervisor waits for the channel, so the two cannot deadlock.
+//! The event channel is bounded, and senders wait in FIFO order. Each node also has a byte credit,
+//! set in its limits. A batch of lines holds part of that credit until the receiver drops the
+//! batch. A node that prints endlessly therefore blocks in `write` when its credit runs out, long
+//! before it can fill the channel for other nodes.
+//!
+//! No supervisor method waits for the channel, so the receiver can call the supervisor without
+//! deadlock.
 
 use super::start_error::StartError;
 use bytes::Bytes;
@@ -14,14 +16,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
-/// An event of a node.
+/// An event from a node's process.
 #[derive(Debug)]
 pub struct NodeEvent {
     /// Index of the node in the list given to the supervisor.
     pub node: usize,
-    /// Number of the node's start that this belongs to, from 1.
+    /// The incarnation of the node. It is 1 for the first start and increases with each restart.
     pub incarnation: u32,
-    /// What happened.
+    /// The kind of event and its data.
     pub kind: NodeEventKind,
 }
 
@@ -29,31 +31,32 @@ pub struct NodeEvent {
 /// the last event of that incarnation.
 #[derive(Debug)]
 pub enum NodeEventKind {
-    /// The process runs. Reported before its first line.
+    /// The process has started. This is reported before any of its output.
     Started {
         /// Its process id, which is also the id of its process group and session.
         pid: u32,
     },
-    /// The process could not be started, and why.
+    /// The process could not be started.
     StartFailed(StartError),
-    /// Whole lines, in the order in which they were written.
+    /// Complete lines from stdout, in the order in which they were written.
     Lines(LineBatch),
-    /// A line passed the limit. Its rest is skipped.
+    /// A line exceeded the length limit. The rest of the line is skipped.
     LineTooLong {
         /// The beginning of the line.
         prefix: Bytes,
         /// Maximum length of a line.
         limit_bytes: usize,
     },
-    /// The output pauses after a JSON object that has no newline so far.
+    /// The output stalled after a JSON object that is not yet followed by a newline.
     Unterminated(Bytes),
     /// The output ended in the middle of a line.
     PartialLine(Bytes),
-    /// The process is gone, with all the processes it started, and all it wrote was reported.
-    Exited(Exit),
+    /// The process and all its descendants have exited, and all their output has been reported.
+    Exited(ProcessExit),
 }
 
-/// Lines of one node. Dropping it returns their share of the node's credit.
+/// A batch of complete lines from one node. Dropping the batch releases its share of the node's
+/// credit.
 pub struct LineBatch {
     /// Whole lines, each with its newline.
     block: Bytes,
@@ -61,52 +64,52 @@ pub struct LineBatch {
 }
 
 impl LineBatch {
-    /// The lines without their newlines.
+    /// Iterates over the lines, without their newlines.
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
         let body = self.block.strip_suffix(b"\n").unwrap_or(&self.block);
         body.split(|byte| *byte == b'\n')
     }
 
-    /// Size of the lines including their newlines.
+    /// Returns the total size of the lines in bytes, including newlines.
     #[must_use]
-    pub fn bytes(&self) -> usize {
+    pub fn byte_len(&self) -> usize {
         self.block.len()
     }
 }
 
-/// Only the size: a batch may be very long.
+/// Prints only the size, because a batch can be very large.
 impl fmt::Debug for LineBatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "LineBatch({} bytes)", self.block.len())
     }
 }
 
-/// How a process exited.
+/// The exit status of a process, and whether the harness caused the exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Exit {
-    /// Its exit code or signal.
+pub struct ProcessExit {
+    /// The exit code or signal.
     pub status: ExitStatus,
-    /// The harness killed it, so the exit is no fault of the node.
-    pub by_harness: bool,
+    /// Whether the harness killed the process, in which case the exit is not the node's fault.
+    pub killed_by_harness: bool,
 }
 
 /// Exit status as the operating system reports it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExitStatus {
-    /// It exited with this code.
+    /// The process exited with this code.
     Code(i32),
-    /// It was killed by this signal.
+    /// The process was killed by this signal.
     Signal(i32),
     /// Not available, because the process was reaped elsewhere.
     Unknown,
-    /// It was killed at this limit of processor time.
-    Spent(Duration),
+    /// The process was killed because it reached this CPU time limit.
+    CpuLimitExceeded(Duration),
 }
 
 impl ExitStatus {
-    /// Whether the status reports a failure.
+    /// Returns true for a nonzero exit code, a signal or an exceeded CPU time limit.
     #[must_use]
-    pub fn is_bad(self) -> bool {
+    pub fn is_failure(self) -> bool {
         !matches!(self, Self::Code(0) | Self::Unknown)
     }
 }
@@ -131,7 +134,7 @@ impl fmt::Display for ExitStatus {
                 Err(_) => write!(f, "signal {number}"),
             },
             Self::Unknown => write!(f, "an unknown exit status"),
-            Self::Spent(limit) => {
+            Self::CpuLimitExceeded(limit) => {
                 let limit_s = limit.as_secs();
                 write!(f, "its processor time of {limit_s} s used up (--cpu-limit)")
             }
@@ -141,20 +144,21 @@ impl fmt::Display for ExitStatus {
 
 /// Sends the events of one incarnation to the receiver.
 #[derive(Clone)]
-pub(super) struct Reporter {
+pub(super) struct EventSender {
     pub(super) node: usize,
     pub(super) incarnation: u32,
     pub(super) events: mpsc::Sender<NodeEvent>,
-    /// True once the supervisor shuts down: events may no longer be received.
+    /// True once the supervisor is shutting down, after which events might not be received.
     pub(super) closing: watch::Receiver<bool>,
-    /// The node's credit for lines.
+    /// The node's flow-control credit, with one permit per byte of output.
     pub(super) credit: Arc<Semaphore>,
     pub(super) credit_bytes: usize,
 }
 
-impl Reporter {
-    /// Delivers an event, waiting for room. During shutdown events are dropped instead.
-    pub(super) async fn report(&self, kind: NodeEventKind) {
+impl EventSender {
+    /// Sends an event, waiting for channel capacity. During shutdown, the event is dropped if the
+    /// channel is full.
+    pub(super) async fn send(&self, kind: NodeEventKind) {
         let event = NodeEvent {
             node: self.node,
             incarnation: self.incarnation,
@@ -171,15 +175,15 @@ impl Reporter {
         }
     }
 
-    /// Delivers whole lines, waiting for the node's credit first.
-    pub(super) async fn report_lines(&self, block: Bytes) {
+    /// Acquires credit for a block of complete lines, then sends them.
+    pub(super) async fn send_lines(&self, block: Bytes) {
         // A batch larger than the whole credit takes all of it.
         let share = u32::try_from(block.len().min(self.credit_bytes)).unwrap_or(u32::MAX);
         let credit = tokio::select! {
             credit = Arc::clone(&self.credit).acquire_many_owned(share) => credit.ok(),
             () = self.closed() => return,
         };
-        self.report(NodeEventKind::Lines(LineBatch {
+        self.send(NodeEventKind::Lines(LineBatch {
             block,
             _credit: credit,
         }))
@@ -197,17 +201,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_gives_its_lines_without_newlines() {
+    fn batch_yields_lines_without_newlines() {
         let batch = LineBatch {
             block: Bytes::from_static(b"a\n\nbc\n"),
             _credit: None,
         };
         assert_eq!(batch.iter().collect::<Vec<_>>(), [&b"a"[..], b"", b"bc"]);
-        assert_eq!(batch.bytes(), 6);
+        assert_eq!(batch.byte_len(), 6);
     }
 
     #[test]
-    fn an_exit_status_is_said_in_words() {
+    fn displays_exit_status() {
         assert_eq!(ExitStatus::Code(3).to_string(), "exit code 3");
         assert_eq!(ExitStatus::Signal(9).to_string(), "signal 9 (SIGKILL)");
     }

@@ -1,15 +1,16 @@
-//! Determines from the first bytes of a file how it is run.
+//! Detects the executable format of a file from its first bytes.
 
 use super::program::{find_in_path, is_executable_file};
 use std::fs;
 use std::io::Read;
 use std::path::Path;
 
-const ELF: &[u8] = b"\x7fELF";
-/// The formats of macOS: for one processor, and universal.
-const MACH_O: [&[u8]; 2] = [b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba"];
+const ELF_MAGIC: &[u8] = b"\x7fELF";
+/// Magic numbers of macOS executables: 64-bit Mach-O and universal binaries.
+const MACH_O_MAGIC: [&[u8]; 2] = [b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba"];
 
-/// The program that a first line (after `#!`) names, if it is not installed.
+/// Returns the interpreter that a shebang line names if it is not installed. `line` excludes the
+/// `#!`.
 pub(super) fn missing_interpreter(line: &str) -> Option<String> {
     let mut words = line.split_ascii_whitespace();
     let interpreter = words.next()?;
@@ -25,25 +26,26 @@ pub(super) fn missing_interpreter(line: &str) -> Option<String> {
     (!found).then(|| program.to_owned())
 }
 
-/// Whether the kernel can run a file without `#!` that begins with `head`. True in doubt.
-pub(super) fn can_run(head: &[u8]) -> bool {
+/// Returns true if the kernel can execute a file that starts with `head` and has no shebang. Also
+/// returns true if this cannot be determined.
+pub(super) fn is_executable_format(head: &[u8]) -> bool {
     if is_text(head) {
         return false;
     }
     if std::env::consts::OS == "macos" {
-        return MACH_O.iter().any(|magic| head.starts_with(magic));
+        return MACH_O_MAGIC.iter().any(|magic| head.starts_with(magic));
     }
-    if has_format_handlers() {
+    if has_binfmt_handlers() {
         return true;
     }
-    match (elf_machine(head), own_machine()) {
+    match (elf_machine(head), host_elf_machine()) {
         (Some(theirs), Some(ours)) => theirs == ours || is_32_bit_variant(theirs, ours),
         (theirs, _) => theirs.is_some(),
     }
 }
 
-/// The `#!` line that a script of this kind should have.
-pub(super) fn first_line_for(file: &Path, head: &[u8]) -> Option<&'static str> {
+/// Suggests a shebang line for a script, based on its file extension.
+pub(super) fn suggest_shebang(file: &Path, head: &[u8]) -> Option<&'static str> {
     match file.extension()?.to_str()? {
         _ if !is_text(head) => None,
         "py" => Some("#!/usr/bin/env python3"),
@@ -57,12 +59,12 @@ pub(super) fn first_line_for(file: &Path, head: &[u8]) -> Option<&'static str> {
 }
 
 fn is_text(head: &[u8]) -> bool {
-    // The last character may be cut off.
+    // The last character may be truncated.
     let is_utf8 = std::str::from_utf8(head).map_or_else(|e| e.error_len().is_none(), |_| true);
     is_utf8 && !head.contains(&0)
 }
 
-fn own_machine() -> Option<u16> {
+fn host_elf_machine() -> Option<u16> {
     let mut head = [0; 20];
     fs::File::open("/proc/self/exe")
         .ok()?
@@ -71,20 +73,21 @@ fn own_machine() -> Option<u16> {
     elf_machine(&head)
 }
 
-/// The target machine of an ELF file. The field has the byte order of that machine, but is read as
-/// little-endian.
+/// Returns the `e_machine` field of an ELF header. The field is always read as little-endian,
+/// regardless of the file's byte order.
 fn elf_machine(head: &[u8]) -> Option<u16> {
-    let field = head.strip_prefix(ELF)?.get(14..16)?;
+    let field = head.strip_prefix(ELF_MAGIC)?.get(14..16)?;
     Some(u16::from_le_bytes([field[0], field[1]]))
 }
 
-/// 32-bit programs on 64-bit machines: x86 on x86-64, ARM on AArch64.
+/// Returns true if `theirs` is the 32-bit counterpart of `ours`: x86 on x86-64, or ARM on AArch64.
 fn is_32_bit_variant(theirs: u16, ours: u16) -> bool {
     matches!((theirs, ours), (3, 62) | (40, 183))
 }
 
-/// Whether this kernel has handlers for other formats (emulators, Java archives).
-fn has_format_handlers() -> bool {
+/// Returns true if `binfmt_misc` handlers are registered, for example for emulators or Java
+/// archives.
+fn has_binfmt_handlers() -> bool {
     let entries = fs::read_dir("/proc/sys/fs/binfmt_misc")
         .into_iter()
         .flatten()
@@ -99,19 +102,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_very_program_can_be_run_and_text_cannot() {
+    fn native_binary_is_executable_and_text_is_not() {
         let head = fs::read(std::env::current_exe().unwrap()).unwrap();
-        assert!(can_run(&head[..256]));
-        assert!(!can_run("print('hé')\n".as_bytes()));
+        assert!(is_executable_format(&head[..256]));
+        assert!(!is_executable_format("print('hé')\n".as_bytes()));
         assert!(
-            !can_run(&"é".as_bytes()[..1]),
-            "text that is cut within a character"
+            !is_executable_format(&"é".as_bytes()[..1]),
+            "text that is truncated in the middle of a character"
         );
-        assert!(!can_run(b""));
+        assert!(!is_executable_format(b""));
     }
 
     #[test]
-    fn a_first_line_may_use_env_with_options() {
+    fn shebang_may_use_env_with_options() {
         assert_eq!(missing_interpreter("/bin/sh -e"), None);
         assert_eq!(missing_interpreter(" /usr/bin/env sh"), None);
         assert_eq!(

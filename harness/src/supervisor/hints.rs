@@ -1,5 +1,7 @@
-//! Advice per programming language: how to flush stdout, because a program that seems silent has
-//! often buffered its answer, and how to write to stderr.
+//! Detects a program's language, and provides hints on how to flush stdout and write to stderr in
+//! it.
+//!
+//! A program that appears unresponsive has often only buffered its output.
 
 use super::program::Program;
 use std::fs::File;
@@ -11,18 +13,22 @@ use std::path::Path;
 pub struct Language {
     /// File extensions and names of interpreters.
     names: &'static [&'static str],
-    /// How to flush stdout.
-    pub flush: &'static str,
-    /// How to write to stderr.
-    pub log: &'static str,
+    /// A hint on how to flush stdout.
+    pub flush_hint: &'static str,
+    /// A hint on how to write to stderr.
+    pub stderr_hint: &'static str,
 }
 
 const fn language(
     names: &'static [&'static str],
-    flush: &'static str,
-    log: &'static str,
+    flush_hint: &'static str,
+    stderr_hint: &'static str,
 ) -> Language {
-    Language { names, flush, log }
+    Language {
+        names,
+        flush_hint,
+        stderr_hint,
+    }
 }
 
 const LANGUAGES: [Language; 14] = [
@@ -102,17 +108,17 @@ const LANGUAGES: [Language; 14] = [
     ),
 ];
 
-/// The language of `program`, identified by its file extension, its first line, the name of an
-/// interpreter, or a file among `args`.
-fn language_of(
+/// Detects the language of `program` from its file extension, its shebang line, an interpreter
+/// name, or a file in `args`.
+fn detect_language(
     program: &Path,
     first_line: Option<&str>,
     args: &[String],
 ) -> Option<&'static Language> {
-    let by_file = ending(program).or_else(|| shebang_language(first_line?));
-    let by_command = [interpreter(program)]
+    let by_file = extension(program).or_else(|| shebang_interpreter(first_line?));
+    let by_command = [interpreter_name(program)]
         .into_iter()
-        .chain(args.iter().map(|arg| ending(Path::new(arg))));
+        .chain(args.iter().map(|arg| extension(Path::new(arg))));
     [by_file]
         .into_iter()
         .chain(by_command)
@@ -124,24 +130,28 @@ fn language_of(
 }
 
 impl Program {
-    /// The language of this program; `None` if neither its file nor its arguments identify it.
+    /// Detects the language of this program. Returns `None` if neither its file nor its arguments
+    /// identify it.
     #[must_use]
     pub fn language(&self) -> Option<&'static Language> {
         let mut head = [0; 128];
         let read = File::open(&self.bin).and_then(|mut file| file.read(&mut head));
         let head = String::from_utf8_lossy(&head[..read.unwrap_or(0)]);
-        language_of(&self.bin, head.lines().next(), &self.args)
+        detect_language(&self.bin, head.lines().next(), &self.args)
     }
 }
 
-/// `node.py` gives `py`.
-fn ending(path: &Path) -> Option<String> {
+/// Returns the lowercase file extension, such as `py` for `node.py`.
+fn extension(path: &Path) -> Option<String> {
     Some(path.extension()?.to_str()?.to_lowercase())
 }
 
-/// `python3.12` and `/usr/bin/python3` give `python`. A file called `node` somewhere else is more
-/// likely a student's node than an interpreter.
-fn interpreter(path: &Path) -> Option<String> {
+/// Returns the unversioned name of an installed interpreter, such as `python` for `python3.12` or
+/// `/usr/bin/python3`.
+///
+/// Only bare names and files in a `bin` or `shims` directory count. A file named `node` elsewhere
+/// is more likely a student's program than Node.js.
+fn interpreter_name(path: &Path) -> Option<String> {
     let dir = path.parent().and_then(Path::file_name);
     let is_installed =
         path.components().count() == 1 || dir.is_some_and(|d| d == "bin" || d == "shims");
@@ -150,15 +160,16 @@ fn interpreter(path: &Path) -> Option<String> {
     is_installed.then(|| name.trim_end_matches(version).to_lowercase())
 }
 
-/// `#!/usr/bin/env -S python3 -u` gives `python`.
-fn shebang_language(line: &str) -> Option<String> {
+/// Returns the interpreter name in a shebang line, such as `python` for
+/// `#!/usr/bin/env -S python3 -u`.
+fn shebang_interpreter(line: &str) -> Option<String> {
     let mut words = line.strip_prefix("#!")?.split_ascii_whitespace();
     let first = words.next()?;
     let program = match first.ends_with("/env") {
         true => words.find(|word| !word.starts_with('-') && !word.contains('='))?,
         false => first,
     };
-    interpreter(Path::new(program))
+    interpreter_name(Path::new(program))
 }
 
 #[cfg(test)]
@@ -167,11 +178,11 @@ mod tests {
 
     fn hint(program: &str, args: &[&str], first_line: Option<&str>) -> Option<&'static str> {
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
-        language_of(Path::new(program), first_line, &args).map(|language| language.flush)
+        detect_language(Path::new(program), first_line, &args).map(|language| language.flush_hint)
     }
 
     #[test]
-    fn each_language_has_its_own_way() {
+    fn flush_hint_matches_language() {
         let table = [
             ("./node.py", "flush=True"),
             ("/usr/bin/python3.12", "python3 -u"),
@@ -196,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_and_the_first_line_tell_it_too() {
+    fn detects_language_from_arguments_and_shebang() {
         assert_eq!(hint("go", &["run", "."], None), hint("x.go", &[], None));
         assert_eq!(hint("./start", &["node.rb"], None), hint("x.rb", &[], None));
         let python = hint("x.py", &[], None);
@@ -207,7 +218,11 @@ mod tests {
         assert_eq!(hint("./node", &[], Some("#!/usr/bin/python3\r")), python);
         assert_eq!(hint("./node", &[], Some("\u{7f}ELF")), None);
         assert_eq!(hint("./node", &["--fast"], None), None);
-        assert_eq!(hint("/home/me/node", &[], None), None, "a node, not Node");
+        assert_eq!(
+            hint("/home/me/node", &[], None),
+            None,
+            "not the Node.js interpreter"
+        );
         assert_eq!(hint("/usr/bin/node", &[], None), hint("x.js", &[], None));
     }
 }

@@ -1,16 +1,16 @@
 //! One process of a node, from its start to its exit.
 
 use super::census::ProcessTableCache;
-use super::event::{Exit, ExitStatus, NodeEventKind, Reporter};
-use super::family::{Family, sweep_until_gone};
-use super::lifecycle::{Lifecycle, Step};
+use super::event::{EventSender, ExitStatus, NodeEventKind, ProcessExit};
+use super::family::{ProcessTree, sweep_until_gone};
+use super::lifecycle::{ProcessState, Transition};
 use super::outbox::Outbox;
 use super::process_table::ProcessTable;
 use super::start_error::StartError;
 use super::streams::{pump_stderr, pump_stdout};
-use super::{Setting, child, lock};
-use crate::confine::environment;
-use crate::system::MARK;
+use super::{SharedState, child, lock};
+use crate::confine::program_environment;
+use crate::system::MARKER_ENV_VAR;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::io;
@@ -21,125 +21,133 @@ use tokio::process::{Child, Command};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// Interval at which the processor time of a node is checked.
-const CPU_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval at which a node's CPU time is checked.
+const CPU_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// SIGKILL, reported for a process that was killed before it was spawned.
-const KILLED: i32 = Signal::SIGKILL as i32;
+/// The signal that is reported for a process that was killed before it was spawned.
+const KILL_SIGNAL: i32 = Signal::SIGKILL as i32;
 
-/// One incarnation, shared by the supervisor and the task that runs it.
+/// One execution of a node's program, from spawn to exit. It is shared by the supervisor and the
+/// task that runs it.
 pub(super) struct Incarnation {
     pub(super) number: u32,
     pub(super) outbox: Outbox,
-    body: Mutex<Body>,
+    state: Mutex<IncarnationState>,
 }
 
-struct Body {
-    lifecycle: Lifecycle,
-    family: Option<Family>,
+struct IncarnationState {
+    lifecycle: ProcessState,
+    tree: Option<ProcessTree>,
 }
 
 impl Incarnation {
+    /// Creates an incarnation in the `Starting` state, whose stdin queue is limited to
+    /// `backlog_bytes`.
     pub(super) fn new(number: u32, backlog_bytes: usize) -> Self {
-        let body = Body {
-            lifecycle: Lifecycle::Starting,
-            family: None,
+        let state = IncarnationState {
+            lifecycle: ProcessState::Starting,
+            tree: None,
         };
         Self {
             number,
             outbox: Outbox::new(backlog_bytes),
-            body: Mutex::new(body),
+            state: Mutex::new(state),
         }
     }
 
-    pub(super) fn lifecycle(&self) -> Lifecycle {
-        lock(&self.body).lifecycle
+    /// Returns the current lifecycle state.
+    pub(super) fn lifecycle(&self) -> ProcessState {
+        lock(&self.state).lifecycle
     }
 
-    /// Applies a step and signals the processes accordingly; false if it is not permitted now.
-    pub(super) fn step(&self, step: Step) -> bool {
-        let mut body = lock(&self.body);
-        let Some(next) = body.lifecycle.after(step) else {
+    /// Applies a lifecycle transition and signals the processes accordingly. Returns false if the
+    /// transition is not allowed in the current state.
+    pub(super) fn transition(&self, step: Transition) -> bool {
+        let mut state = lock(&self.state);
+        let Some(next) = state.lifecycle.next_state(step) else {
             return false;
         };
-        body.lifecycle = next;
-        if let Some(family) = &mut body.family {
+        state.lifecycle = next;
+        if let Some(tree) = &mut state.tree {
             match step {
-                Step::Pause => family.signal_group(Signal::SIGSTOP),
-                Step::Resume => family.signal_group(Signal::SIGCONT),
-                Step::Exit => family.leader_was_reaped(),
+                Transition::Pause => tree.signal_group(Signal::SIGSTOP),
+                Transition::Resume => tree.signal_group(Signal::SIGCONT),
+                Transition::Exit => tree.mark_leader_reaped(),
                 // Killing needs a process table: see `kill`.
-                Step::Kill | Step::Spawned | Step::SpawnFailed => {}
+                Transition::Kill | Transition::Spawned | Transition::SpawnFailed => {}
             }
         }
         true
     }
 
-    /// Kills all processes in `table` that belong to it; false if there is nothing to kill.
-    /// Processes forked meanwhile are swept after the leader's exit.
+    /// Kills this incarnation's processes in `table`, or returns false if there is nothing to kill.
+    /// Processes that were forked after `table` was read are swept when the leader exits.
     pub(super) fn kill(&self, table: &ProcessTable) -> bool {
-        if !self.step(Step::Kill) {
+        if !self.transition(Transition::Kill) {
             return false;
         }
-        if let Some(family) = &mut lock(&self.body).family {
-            // Later sweeps kill what is left.
-            let _ = family.sweep(table);
+        if let Some(tree) = &mut lock(&self.state).tree {
+            // Later sweeps kill any remaining processes.
+            let _ = tree.sweep(table);
         }
         true
     }
 
-    /// The processes in `table` that belong to it.
-    pub(super) fn processes(&self, table: &ProcessTable) -> Vec<Pid> {
-        let body = lock(&self.body);
-        body.family
+    /// Returns the pids of this incarnation's processes in `table`.
+    pub(super) fn pids(&self, table: &ProcessTable) -> Vec<Pid> {
+        let state = lock(&self.state);
+        state
+            .tree
             .as_ref()
-            .map_or(Vec::new(), |family| family.processes(table))
+            .map_or(Vec::new(), |tree| tree.pids(table))
     }
 
     /// Kills the processes, in any state, and blocks until they are gone.
     pub(super) fn kill_and_wait(&self) {
-        self.step(Step::Kill);
-        if let Some(family) = &mut lock(&self.body).family {
-            family.sweep_blocking();
+        self.transition(Transition::Kill);
+        if let Some(tree) = &mut lock(&self.state).tree {
+            tree.sweep_blocking();
         }
     }
 
-    /// Returns when its processes have used `limit` of processor time together.
+    /// Waits until the total CPU time of this incarnation's processes reaches `limit`.
     async fn wait_for_cpu_limit(&self, limit: Duration, tables: &ProcessTableCache) {
         loop {
-            #[expect(
-                clippy::disallowed_methods,
-                reason = "nothing tells when it is used up"
-            )]
-            tokio::time::sleep(CPU_INTERVAL).await;
+            #[expect(clippy::disallowed_methods, reason = "CPU time can only be polled")]
+            tokio::time::sleep(CPU_POLL_INTERVAL).await;
             // One table serves all nodes.
-            let table = tables.not_older_than(CPU_INTERVAL).await;
-            let body = lock(&self.body);
-            if body.family.as_ref().is_some_and(|f| f.cpu(&table) >= limit) {
+            let table = tables.get_with_max_age(CPU_POLL_INTERVAL).await;
+            let state = lock(&self.state);
+            if state
+                .tree
+                .as_ref()
+                .is_some_and(|f| f.cpu_time(&table) >= limit)
+            {
                 return;
             }
         }
     }
 
-    fn spawned(&self, leader: Pid, mark: String) {
-        lock(&self.body).family = Some(Family::new(leader, mark));
-        self.step(Step::Spawned);
+    fn on_spawned(&self, leader: Pid, marker: String) {
+        lock(&self.state).tree = Some(ProcessTree::new(leader, marker));
+        self.transition(Transition::Spawned);
     }
 
     /// Kills the processes that the leader left behind.
     async fn sweep_until_gone(&self, tables: &ProcessTableCache) {
         let sweep = |table: &ProcessTable| {
-            lock(&self.body)
-                .family
+            lock(&self.state)
+                .tree
                 .as_mut()
-                .is_none_or(|family| family.sweep(table))
+                .is_none_or(|tree| tree.sweep(table))
         };
         sweep_until_gone(tables, sweep).await;
-        lock(&self.body).family = None;
+        lock(&self.state).tree = None;
     }
 }
 
-/// Kills the remaining processes if the task is dropped because the runtime went away.
+/// A guard that kills the remaining processes if the task is dropped, for example when the runtime
+/// shuts down.
 struct KillOnDrop<'a>(&'a Incarnation);
 
 impl Drop for KillOnDrop<'_> {
@@ -148,74 +156,79 @@ impl Drop for KillOnDrop<'_> {
     }
 }
 
-/// Starts the process after the `previous` incarnation is gone, and returns after its exit.
+/// Runs an incarnation: waits for the `previous` one to finish, spawns the process, and returns
+/// after it exits.
 pub(super) async fn run(
     incarnation: Arc<Incarnation>,
-    setting: Arc<Setting>,
-    reporter: Reporter,
+    shared: Arc<SharedState>,
+    sender: EventSender,
     previous: Option<JoinHandle<()>>,
 ) {
     if let Some(previous) = previous {
-        // A panic there is reported by the runtime, and `KillOnDrop` kills the processes.
+        // If that task panicked, the runtime reports it and `KillOnDrop` kills the processes.
         let _ = previous.await;
     }
-    let Some((mut child, pid)) = spawn_serially(&incarnation, &setting, &reporter).await else {
+    let Some((mut child, pid)) = spawn_serially(&incarnation, &shared, &sender).await else {
         return;
     };
     // Declared after `child`, so dropped before it: the dead child can then be reaped.
     let _kill_on_drop = KillOnDrop(&incarnation);
-    reporter.report(NodeEventKind::Started { pid }).await;
+    sender.send(NodeEventKind::Started { pid }).await;
     let Some(stdin) = child.stdin.take() else {
         return;
     };
     let feeder = {
         let incarnation = Arc::clone(&incarnation);
-        tokio::spawn(async move { incarnation.outbox.feed(stdin).await })
+        tokio::spawn(async move { incarnation.outbox.drain_to(stdin).await })
     };
-    let exit = wait_for_exit(&incarnation, &setting, &reporter, &mut child).await;
+    let exit = wait_for_exit(&incarnation, &shared, &sender, &mut child).await;
     feeder.abort();
-    incarnation.sweep_until_gone(&setting.tables).await;
-    reporter.report(NodeEventKind::Exited(exit)).await;
+    incarnation.sweep_until_gone(&shared.tables).await;
+    sender.send(NodeEventKind::Exited(exit)).await;
 }
 
-/// Spawns the process, after any other spawn; if it fails, reports why and returns `None`.
+/// Spawns the process while holding the spawn lock. If spawning fails or the node was already
+/// killed, sends the final event and returns `None`.
 async fn spawn_serially(
     incarnation: &Incarnation,
-    setting: &Setting,
-    reporter: &Reporter,
+    shared: &SharedState,
+    sender: &EventSender,
 ) -> Option<(Child, u32)> {
-    // One at a time, so that the pipes of other nodes are read in between.
-    let spawn_lock = setting.spawn_lock.lock().await;
+    // Spawn one process at a time and yield, so that the pipes of other nodes are read in between.
+    let spawn_lock = shared.spawn_lock.lock().await;
     tokio::task::yield_now().await;
-    if incarnation.lifecycle() == Lifecycle::Killed {
+    if incarnation.lifecycle() == ProcessState::Killed {
         drop(spawn_lock);
-        incarnation.step(Step::Exit);
-        let exit = Exit {
-            status: ExitStatus::Signal(KILLED),
-            by_harness: true,
+        incarnation.transition(Transition::Exit);
+        let exit = ProcessExit {
+            status: ExitStatus::Signal(KILL_SIGNAL),
+            killed_by_harness: true,
         };
-        reporter.report(NodeEventKind::Exited(exit)).await;
+        sender.send(NodeEventKind::Exited(exit)).await;
         return None;
     }
-    let spawned = spawn(setting, reporter.node);
+    let spawned = spawn(shared, sender.node);
     drop(spawn_lock);
     match spawned {
         Ok((child, pid)) => {
-            incarnation.spawned(pid, format!("{MARK}={}", setting.mark(reporter.node)));
+            incarnation.on_spawned(
+                pid,
+                format!("{MARKER_ENV_VAR}={}", shared.marker(sender.node)),
+            );
             Some((child, pid.as_raw().unsigned_abs()))
         }
         Err(error) => {
-            incarnation.step(Step::SpawnFailed);
-            reporter.report(NodeEventKind::StartFailed(error)).await;
+            incarnation.transition(Transition::SpawnFailed);
+            sender.send(NodeEventKind::StartFailed(error)).await;
             None
         }
     }
 }
 
-fn spawn(setting: &Setting, node: usize) -> Result<(Child, Pid), StartError> {
-    let program = &setting.program;
-    program.check()?;
-    let spawned = command(setting, node)
+fn spawn(shared: &SharedState, node: usize) -> Result<(Child, Pid), StartError> {
+    let program = &shared.program;
+    program.validate()?;
+    let spawned = build_command(shared, node)
         .and_then(|mut command| command.spawn())
         .map_err(|error| StartError::diagnose(program, &error))?;
     let pid = spawned
@@ -226,8 +239,8 @@ fn spawn(setting: &Setting, node: usize) -> Result<(Child, Pid), StartError> {
     pid.map(|pid| (spawned, pid)).ok_or_else(no_id)
 }
 
-fn command(setting: &Setting, node: usize) -> io::Result<Command> {
-    let (program, home) = (&setting.program, setting.home(node));
+fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
+    let (program, home) = (&shared.program, shared.home_dir(node));
     let directory = program.dir.as_ref().unwrap_or(&home);
     std::fs::create_dir_all(&home)?;
     std::fs::create_dir_all(directory)?;
@@ -235,15 +248,15 @@ fn command(setting: &Setting, node: usize) -> io::Result<Command> {
     command
         .args(&program.args)
         .env_clear()
-        .envs(environment(program, &home))
-        .env(MARK, setting.mark(node))
+        .envs(program_environment(program, &home))
+        .env(MARKER_ENV_VAR, shared.marker(node))
         .current_dir(directory)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
-    child::prepare(command.as_std_mut());
-    if let Some(sandbox) = setting.sandboxes.of(&home)? {
-        sandbox.wrap(command.as_std_mut());
+    child::configure_pre_exec(command.as_std_mut());
+    if let Some(sandbox) = shared.sandboxes.create(&home)? {
+        sandbox.wrap_command(command.as_std_mut());
     }
     Ok(command)
 }
@@ -251,42 +264,45 @@ fn command(setting: &Setting, node: usize) -> io::Result<Command> {
 /// Reads all output of the process and waits for its exit.
 async fn wait_for_exit(
     incarnation: &Incarnation,
-    setting: &Setting,
-    reporter: &Reporter,
+    shared: &SharedState,
+    sender: &EventSender,
     child: &mut Child,
-) -> Exit {
+) -> ProcessExit {
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-    let (gone, exited) = watch::channel(false);
+    let (exited_sender, exited) = watch::channel(false);
     let wait = async {
-        let limit = setting.limits.cpu;
+        let limit = shared.limits.max_cpu_time;
         let status = tokio::select! {
             status = child.wait() => Some(status),
-            () = incarnation.wait_for_cpu_limit(limit, &setting.tables) => None,
+            () = incarnation.wait_for_cpu_limit(limit, &shared.tables) => None,
         };
         let (status, by_harness) = match status {
             Some(status) => {
                 let status = status.map_or(ExitStatus::Unknown, ExitStatus::from);
-                (status, incarnation.lifecycle() == Lifecycle::Killed)
+                (status, incarnation.lifecycle() == ProcessState::Killed)
             }
             None => {
                 incarnation.kill(&ProcessTable::read());
-                // The status is known: `Spent`.
+                // Only reap the child. Its status is reported as `CpuLimitExceeded`.
                 let _killed = child.wait().await;
-                (ExitStatus::Spent(limit), false)
+                (ExitStatus::CpuLimitExceeded(limit), false)
             }
         };
-        incarnation.step(Step::Exit);
+        incarnation.transition(Transition::Exit);
         // There is no receiver if both streams ended first.
-        let _ = gone.send(true);
-        Exit { status, by_harness }
+        let _ = exited_sender.send(true);
+        ProcessExit {
+            status,
+            killed_by_harness: by_harness,
+        }
     };
     let (exit, (), ()) = tokio::join!(
         wait,
-        pump_stdout(stdout, &setting.limits, reporter, exited.clone()),
+        pump_stdout(stdout, &shared.limits, sender, exited.clone()),
         pump_stderr(
             stderr,
-            &setting.limits,
-            &setting.nodes[reporter.node].stderr,
+            &shared.limits,
+            &shared.nodes[sender.node].stderr,
             exited
         ),
     );

@@ -1,7 +1,9 @@
-//! Diagnosis of a program before it is run. The operating system's own error ("no such file") often
-//! suggests the wrong cause, and for a file of unknown format the C library silently runs a shell.
+//! Checks a program before it is started, to give a precise error.
+//!
+//! The operating system's error ("no such file") often suggests the wrong cause, and the C library
+//! silently runs a shell for a file of unknown format.
 
-use super::executable::{can_run, first_line_for, missing_interpreter};
+use super::executable::{is_executable_format, missing_interpreter, suggest_shebang};
 use super::program::{Program, is_executable_file};
 use super::start_error::StartError;
 use std::fs;
@@ -9,30 +11,34 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 impl Program {
-    /// Checks the program without running it. Call it on an `anchored` program.
-    pub fn check(&self) -> Result<(), StartError> {
+    /// Checks that the program can be executed, without running it. Its paths must already have
+    /// been resolved with `to_absolute`.
+    pub fn validate(&self) -> Result<(), StartError> {
         let file = self.bin.clone();
         if self.is_bare_name() {
             let name = file.to_string_lossy().into_owned();
             return Err(StartError::NotInPath { name });
         }
         match fs::metadata(&file) {
-            Err(error) => Err(cannot_be_seen(file, &error)),
+            Err(error) => Err(diagnose_metadata_error(file, &error)),
             Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),
             Ok(_) if !is_executable_file(&file) => Err(StartError::NotExecutable { file }),
-            Ok(_) => check_content(&file),
+            Ok(_) => check_format(&file),
         }
     }
 }
 
-fn cannot_be_seen(file: PathBuf, error: &io::Error) -> StartError {
+fn diagnose_metadata_error(file: PathBuf, error: &io::Error) -> StartError {
     match error.kind() {
-        io::ErrorKind::PermissionDenied => StartError::NoAccess {
-            directory: closed_directory(&file),
+        io::ErrorKind::PermissionDenied => StartError::PermissionDenied {
+            directory: inaccessible_ancestor(&file),
         },
         io::ErrorKind::NotFound | io::ErrorKind::NotADirectory => {
-            let nearest = nearest_names(&file);
-            StartError::NotFound { file, nearest }
+            let nearest = similar_names(&file);
+            StartError::NotFound {
+                file,
+                suggestions: nearest,
+            }
         }
         _ => StartError::Other {
             file,
@@ -41,19 +47,19 @@ fn cannot_be_seen(file: PathBuf, error: &io::Error) -> StartError {
     }
 }
 
-/// The outermost parent directory of `file` that may not be entered.
-fn closed_directory(file: &Path) -> PathBuf {
+/// Returns the outermost ancestor directory of `file` that the user lacks permission to search.
+fn inaccessible_ancestor(file: &Path) -> PathBuf {
     use nix::unistd::{AccessFlags, access};
     let mut ancestors: Vec<&Path> = file.ancestors().skip(1).collect();
     ancestors.reverse();
-    let closed = ancestors
+    let inaccessible = ancestors
         .into_iter()
         .find(|dir| access(*dir, AccessFlags::X_OK).is_err());
-    closed.or(file.parent()).unwrap_or(file).to_owned()
+    inaccessible.or(file.parent()).unwrap_or(file).to_owned()
 }
 
-/// At most three files beside `file` with similar names, the most similar first.
-fn nearest_names(file: &Path) -> Vec<String> {
+/// Returns up to three similar file names from the directory of `file`, most similar first.
+fn similar_names(file: &Path) -> Vec<String> {
     let (Some(dir), Some(wanted)) = (file.parent(), file.file_name()) else {
         return Vec::new();
     };
@@ -73,18 +79,18 @@ fn nearest_names(file: &Path) -> Vec<String> {
     near.into_iter().take(3).map(|(_, name)| name).collect()
 }
 
-/// Whether the content of the file can be run.
-fn check_content(file: &Path) -> Result<(), StartError> {
+/// Checks that the file has an executable format or a valid shebang line.
+fn check_format(file: &Path) -> Result<(), StartError> {
     // A file may be executable without being readable.
     let Some(head) = read_head(file) else {
         return Ok(());
     };
     let file = file.to_owned();
     let Some(rest) = head.strip_prefix(b"#!") else {
-        return match can_run(&head) {
+        return match is_executable_format(&head) {
             true => Ok(()),
-            false => Err(StartError::NoFormat {
-                first_line: first_line_for(&file, &head),
+            false => Err(StartError::UnknownFormat {
+                suggested_shebang: suggest_shebang(&file, &head),
                 file,
             }),
         };
@@ -92,13 +98,13 @@ fn check_content(file: &Path) -> Result<(), StartError> {
     let line = rest.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let line = String::from_utf8_lossy(line);
     match missing_interpreter(line.trim_end_matches('\r')) {
-        Some(interpreter) => Err(StartError::NoInterpreter { file, interpreter }),
-        None if line.ends_with('\r') => Err(StartError::WindowsLineEnds { file }),
+        Some(interpreter) => Err(StartError::MissingInterpreter { file, interpreter }),
+        None if line.ends_with('\r') => Err(StartError::CrlfLineEndings { file }),
         None => Ok(()),
     }
 }
 
-/// The first 256 bytes of the file.
+/// Reads up to the first 256 bytes of the file.
 fn read_head(file: &Path) -> Option<Vec<u8>> {
     let mut head = Vec::new();
     fs::File::open(file)

@@ -1,76 +1,78 @@
-//! The lifecycle of one process of a node, as a state machine. Pure.
+//! The lifecycle of a node's process, as a pure state machine.
 
 /// State of one process (one incarnation of a node).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Lifecycle {
+pub enum ProcessState {
     /// Requested, not yet spawned.
     Starting,
     /// Spawned and running.
     Running,
-    /// Stopped by SIGSTOP; it keeps its memory and its pipes.
+    /// Stopped by SIGSTOP. The process keeps its memory and its pipes.
     Paused,
-    /// SIGKILL was sent; the exit has not been seen yet.
+    /// SIGKILL was sent, but the exit has not been observed yet.
     Killed,
     /// Exited, or never spawned.
     Exited,
 }
 
-/// Transitions of the lifecycle.
+/// A transition between process states.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
+pub enum Transition {
     /// The operating system created the process.
     Spawned,
     /// The process could not be created.
     SpawnFailed,
-    /// The harness stops it.
+    /// The harness pauses the process.
     Pause,
-    /// The harness lets it continue.
+    /// The harness resumes the process.
     Resume,
-    /// The harness kills it.
+    /// The harness kills the process.
     Kill,
-    /// It exited, for whatever reason.
+    /// The process exited, for any reason.
     Exit,
 }
 
-impl Lifecycle {
-    /// The state after `step`, or `None` if that step is not permitted.
+impl ProcessState {
+    /// Returns the state after the transition `step`, or `None` if it is not allowed in this state.
     #[must_use]
-    pub fn after(self, step: Step) -> Option<Self> {
-        use Lifecycle::{Exited, Killed, Paused, Running, Starting};
+    pub fn next_state(self, step: Transition) -> Option<Self> {
+        use ProcessState::{Exited, Killed, Paused, Running, Starting};
         match (self, step) {
-            (Starting, Step::Spawned) | (Paused, Step::Resume) => Some(Running),
-            (Running, Step::Pause) => Some(Paused),
-            (Starting | Running | Paused, Step::Kill) => Some(Killed),
+            (Starting, Transition::Spawned) | (Paused, Transition::Resume) => Some(Running),
+            (Running, Transition::Pause) => Some(Paused),
+            (Starting | Running | Paused, Transition::Kill) => Some(Killed),
             // A process that was killed before it was spawned exits from `Killed` as well.
-            (Starting, Step::SpawnFailed) | (Running | Paused | Killed, Step::Exit) => Some(Exited),
+            (Starting, Transition::SpawnFailed) | (Running | Paused | Killed, Transition::Exit) => {
+                Some(Exited)
+            }
             _ => None,
         }
     }
 
-    /// Whether lines may still be queued for its stdin.
+    /// Returns true if lines can still be queued for the process's stdin.
     #[must_use]
-    pub fn takes_input(self) -> bool {
+    pub fn accepts_input(self) -> bool {
         matches!(self, Self::Starting | Self::Running | Self::Paused)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Lifecycle::{Exited, Killed, Paused, Running, Starting};
+    use super::ProcessState::{Exited, Killed, Paused, Running, Starting};
     use super::*;
 
-    const STEPS: [Step; 6] = [
-        Step::Spawned,
-        Step::SpawnFailed,
-        Step::Pause,
-        Step::Resume,
-        Step::Kill,
-        Step::Exit,
+    const TRANSITIONS: [Transition; 6] = [
+        Transition::Spawned,
+        Transition::SpawnFailed,
+        Transition::Pause,
+        Transition::Resume,
+        Transition::Kill,
+        Transition::Exit,
     ];
 
     #[test]
-    fn every_pair_of_state_and_step_is_as_the_table_says() {
-        // Columns in the order of STEPS.
+    fn transitions_match_table() {
+        // The columns are in the order of `TRANSITIONS`.
         let table = [
             (
                 Starting,
@@ -88,15 +90,15 @@ mod tests {
             (Exited, [None; 6]),
         ];
         for (state, row) in table {
-            for (step, expected) in STEPS.into_iter().zip(row) {
-                assert_eq!(state.after(step), expected, "{state:?} and {step:?}");
+            for (step, expected) in TRANSITIONS.into_iter().zip(row) {
+                assert_eq!(state.next_state(step), expected, "{state:?} and {step:?}");
             }
         }
     }
 
     #[test]
-    fn only_a_process_that_may_still_read_takes_input() {
-        let takes = [Starting, Running, Paused, Killed, Exited].map(Lifecycle::takes_input);
-        assert_eq!(takes, [true, true, true, false, false]);
+    fn only_live_states_accept_input() {
+        let accepts = [Starting, Running, Paused, Killed, Exited].map(ProcessState::accepts_input);
+        assert_eq!(accepts, [true, true, true, false, false]);
     }
 }

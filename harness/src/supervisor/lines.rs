@@ -1,16 +1,16 @@
-//! Splits a stream of bytes into lines of bounded length. Pure.
+//! Splits a byte stream into lines of bounded length, without performing I/O.
 
 use bytes::{Bytes, BytesMut};
 
-/// Number of bytes kept of a line that is too long.
+/// Number of bytes that are kept from a line that is too long.
 const PREFIX_BYTES: usize = 1024;
 
-/// A part of the output after splitting.
+/// A segment of output produced by `LineSplitter`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Piece {
-    /// One or more whole lines; each ends with its newline.
+pub(crate) enum OutputSegment {
+    /// One or more complete lines, each with its newline.
     Lines(Bytes),
-    /// The beginning of a line that passed the limit. The rest of it is skipped.
+    /// The prefix of a line that exceeded the length limit. The rest of the line is skipped.
     TooLong(Bytes),
 }
 
@@ -25,6 +25,7 @@ pub(crate) struct LineSplitter {
 }
 
 impl LineSplitter {
+    /// Creates a splitter for lines of at most `max_line_bytes`, excluding the newline.
     pub(crate) fn new(max_line_bytes: usize) -> Self {
         Self {
             buffer: BytesMut::new(),
@@ -34,60 +35,62 @@ impl LineSplitter {
         }
     }
 
-    /// The buffer, with room for at least `bytes` more; the next `split` sees what is appended.
-    pub(crate) fn room(&mut self, bytes: usize) -> &mut BytesMut {
+    /// Reserves capacity for `bytes` more bytes, and returns the buffer for the caller to append to
+    /// before calling `split`.
+    pub(crate) fn buffer_mut(&mut self, bytes: usize) -> &mut BytesMut {
         self.buffer.reserve(bytes);
         &mut self.buffer
     }
 
-    /// Removes and returns complete lines. Lines within the limit come as large blocks, in order.
-    pub(crate) fn split(&mut self) -> Vec<Piece> {
+    /// Removes and returns the complete lines in order. Consecutive lines within the limit are
+    /// returned as one block.
+    pub(crate) fn split(&mut self) -> Vec<OutputSegment> {
         if self.skipping && !self.skip_to_newline() {
             return Vec::new();
         }
-        let mut pieces = Vec::new();
+        let mut segments = Vec::new();
         // Only the first line can have begun in an earlier chunk, so only it can be very long here,
         // unless one chunk alone exceeds the limit (tests do that).
         let mut line_start = 0;
         while let Some(found) = find_newline(&self.buffer[self.searched..]) {
             let newline = self.searched + found;
             if newline - line_start > self.max_line_bytes {
-                self.take_lines(line_start, &mut pieces);
+                self.take_lines(line_start, &mut segments);
                 let length = newline - line_start;
                 let long = self.buffer.split_to(length + 1);
-                pieces.push(too_long(&long));
+                segments.push(too_long_segment(&long));
                 (self.searched, line_start) = (0, 0);
             } else {
                 (self.searched, line_start) = (newline + 1, newline + 1);
             }
         }
-        self.take_lines(line_start, &mut pieces);
+        self.take_lines(line_start, &mut segments);
         self.searched = self.buffer.len();
         if self.buffer.len() > self.max_line_bytes {
-            pieces.push(too_long(&self.buffer));
+            segments.push(too_long_segment(&self.buffer));
             self.buffer = BytesMut::new();
             self.searched = 0;
             self.skipping = true;
         }
-        pieces
+        segments
     }
 
-    /// The buffered output, if it looks like a short JSON object that lacks its newline.
-    pub(crate) fn unterminated(&self) -> Option<&[u8]> {
+    /// Returns the buffered output if it looks like a short JSON object that lacks its newline.
+    pub(crate) fn unterminated_object(&self) -> Option<&[u8]> {
         let rest = &self.buffer[..];
         let is_object =
             rest.len() <= PREFIX_BYTES && rest.starts_with(b"{") && rest.contains(&b'}');
         is_object.then_some(rest)
     }
 
-    /// The last line, if the output ended without a newline.
+    /// Consumes the splitter, and returns the last line if the output ended without a newline.
     pub(crate) fn finish(self) -> Option<Bytes> {
         (!self.skipping && !self.buffer.is_empty()).then(|| self.buffer.freeze())
     }
 
-    fn take_lines(&mut self, end: usize, pieces: &mut Vec<Piece>) {
+    fn take_lines(&mut self, end: usize, segments: &mut Vec<OutputSegment>) {
         if end > 0 {
-            pieces.push(Piece::Lines(self.buffer.split_to(end).freeze()));
+            segments.push(OutputSegment::Lines(self.buffer.split_to(end).freeze()));
         }
     }
 
@@ -108,8 +111,8 @@ fn find_newline(bytes: &[u8]) -> Option<usize> {
     bytes.iter().position(|byte| *byte == b'\n')
 }
 
-fn too_long(line: &[u8]) -> Piece {
-    Piece::TooLong(Bytes::copy_from_slice(
+fn too_long_segment(line: &[u8]) -> OutputSegment {
+    OutputSegment::TooLong(Bytes::copy_from_slice(
         &line[..line.len().min(PREFIX_BYTES)],
     ))
 }
@@ -119,83 +122,90 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const MAX: usize = 6;
+    const MAX_LINE_BYTES: usize = 6;
 
     #[derive(Debug, PartialEq, Eq)]
-    enum Seen {
+    enum SplitItem {
         Line(Vec<u8>),
         TooLong,
         Partial(Vec<u8>),
     }
 
-    fn through_splitter(chunks: &[Vec<u8>]) -> Vec<Seen> {
-        let mut splitter = LineSplitter::new(MAX);
+    fn split_chunks(chunks: &[Vec<u8>]) -> Vec<SplitItem> {
+        let mut splitter = LineSplitter::new(MAX_LINE_BYTES);
         let mut seen = Vec::new();
         for chunk in chunks {
-            splitter.room(chunk.len()).extend_from_slice(chunk);
-            for piece in splitter.split() {
-                match piece {
-                    Piece::TooLong(_) => seen.push(Seen::TooLong),
-                    Piece::Lines(block) => {
+            splitter.buffer_mut(chunk.len()).extend_from_slice(chunk);
+            for segment in splitter.split() {
+                match segment {
+                    OutputSegment::TooLong(_) => seen.push(SplitItem::TooLong),
+                    OutputSegment::Lines(block) => {
                         assert_eq!(block.last(), Some(&b'\n'), "a block ends with a newline");
                         let body = &block[..block.len() - 1];
-                        seen.extend(body.split(|b| *b == b'\n').map(|l| Seen::Line(l.to_vec())));
+                        seen.extend(
+                            body.split(|b| *b == b'\n')
+                                .map(|l| SplitItem::Line(l.to_vec())),
+                        );
                     }
                 }
             }
         }
-        seen.extend(splitter.finish().map(|rest| Seen::Partial(rest.to_vec())));
+        seen.extend(
+            splitter
+                .finish()
+                .map(|rest| SplitItem::Partial(rest.to_vec())),
+        );
         seen
     }
 
-    /// The same result, computed from the whole output at once.
-    fn by_hand(output: &[u8]) -> Vec<Seen> {
+    /// A reference implementation that splits the whole output at once.
+    fn split_reference(output: &[u8]) -> Vec<SplitItem> {
         let mut lines: Vec<&[u8]> = output.split(|b| *b == b'\n').collect();
         let rest = lines.pop().unwrap_or_default();
-        let mut seen: Vec<Seen> = lines
+        let mut seen: Vec<SplitItem> = lines
             .into_iter()
             .map(|l| {
-                if l.len() > MAX {
-                    Seen::TooLong
+                if l.len() > MAX_LINE_BYTES {
+                    SplitItem::TooLong
                 } else {
-                    Seen::Line(l.to_vec())
+                    SplitItem::Line(l.to_vec())
                 }
             })
             .collect();
         match rest.len() {
             0 => {}
-            1..=MAX => seen.push(Seen::Partial(rest.to_vec())),
-            _ => seen.push(Seen::TooLong),
+            1..=MAX_LINE_BYTES => seen.push(SplitItem::Partial(rest.to_vec())),
+            _ => seen.push(SplitItem::TooLong),
         }
         seen
     }
 
     #[test]
-    fn a_line_may_come_in_pieces() {
-        let seen = through_splitter(&[b"ab".to_vec(), b"c\nd".to_vec(), b"\ne".to_vec()]);
+    fn joins_line_across_chunks() {
+        let seen = split_chunks(&[b"ab".to_vec(), b"c\nd".to_vec(), b"\ne".to_vec()]);
         let expected = [
-            Seen::Line(b"abc".to_vec()),
-            Seen::Line(b"d".to_vec()),
-            Seen::Partial(b"e".to_vec()),
+            SplitItem::Line(b"abc".to_vec()),
+            SplitItem::Line(b"d".to_vec()),
+            SplitItem::Partial(b"e".to_vec()),
         ];
         assert_eq!(seen, expected);
     }
 
     #[test]
-    fn after_a_line_that_is_too_long_reading_goes_on_at_the_next_newline() {
-        let seen = through_splitter(&[b"0123456789".to_vec(), b"more\nok\n".to_vec()]);
-        assert_eq!(seen, [Seen::TooLong, Seen::Line(b"ok".to_vec())]);
+    fn resumes_after_overlong_line() {
+        let seen = split_chunks(&[b"0123456789".to_vec(), b"more\nok\n".to_vec()]);
+        assert_eq!(seen, [SplitItem::TooLong, SplitItem::Line(b"ok".to_vec())]);
     }
 
     proptest! {
         #[test]
-        fn chunks_do_not_matter(
+        fn result_is_independent_of_chunking(
             chunks in prop::collection::vec(
                 prop::collection::vec(prop_oneof![2 => Just(b'x'), 1 => Just(b'\n')], 0..20),
                 0..10,
             )
         ) {
-            prop_assert_eq!(through_splitter(&chunks), by_hand(&chunks.concat()));
+            prop_assert_eq!(split_chunks(&chunks), split_reference(&chunks.concat()));
         }
     }
 }

@@ -1,9 +1,11 @@
-//! The supervisor of real node processes: starts, pauses, resumes and kills them, passes lines to
-//! and from them, and leaves none behind. It decides nothing and reports `NodeEvent`s.
+//! Supervises node processes in real time.
 //!
-//! It runs in a current-thread tokio runtime. None of its calls waits for a node: input goes
-//! through a bounded queue (`outbox`), and output is bounded by a credit (`event`). `family`
-//! describes how processes are found and killed with all their descendants.
+//! The supervisor starts, pauses, resumes and kills processes, relays lines to and from them, and
+//! ensures that none outlives the run. It has no policy of its own and only reports events.
+//!
+//! It runs in a current-thread tokio runtime, and no call blocks on a node. Input goes through a
+//! bounded queue (`outbox`), and output is limited by credit-based flow control (`event`). The
+//! `process_tree` module finds and kills descendants.
 
 mod build;
 mod census;
@@ -27,22 +29,22 @@ mod streams;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub(crate) use build::{MAX_COPY_BYTES, Unfinished, copy_file, copy_tree, run_to_end};
-pub use event::{Exit, ExitStatus, LineBatch, NodeEvent, NodeEventKind};
+pub(crate) use build::{CommandError, MAX_COPY_BYTES, copy_file, copy_tree, run_to_completion};
+pub use event::{ExitStatus, LineBatch, NodeEvent, NodeEventKind, ProcessExit};
 pub use hints::Language;
-pub use last_words::{End, LastWords};
-pub use lifecycle::{Lifecycle, Step};
-pub use limits::Limits;
-pub(crate) use lines::{LineSplitter, Piece};
-pub use outbox::Undelivered;
+pub use last_words::{CrashInfo, ExitSummary};
+pub use lifecycle::{ProcessState, Transition};
+pub use limits::NodeLimits;
+pub(crate) use lines::{LineSplitter, OutputSegment};
+pub use outbox::SendError;
 pub(crate) use program::find_in_path;
-pub use program::{GoCache, Program};
+pub use program::{GoCacheAccess, Program};
 pub use start_error::StartError;
 pub(crate) use stderr_log::StderrLog;
 
-use crate::confine::Sandboxes;
+use crate::confine::SandboxFactory;
 use census::ProcessTableCache;
-use event::Reporter;
+use event::EventSender;
 use incarnation::Incarnation;
 use nix::unistd::Pid;
 use process_table::ProcessTable;
@@ -53,20 +55,20 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinHandle;
 
-/// The processes of all nodes of one run. Dropping it kills them.
+/// Owns the processes of all nodes in a run, and kills them when dropped.
 pub struct Supervisor {
-    setting: Arc<Setting>,
-    nodes: Vec<Node>,
+    shared: Arc<SharedState>,
+    nodes: Vec<NodeHandle>,
     events: mpsc::Sender<NodeEvent>,
     closing: watch::Sender<bool>,
 }
 
-/// Shared by all incarnations of all nodes.
-struct Setting {
+/// State that is shared by all incarnations of all nodes.
+struct SharedState {
     program: Program,
-    sandboxes: Sandboxes,
+    sandboxes: SandboxFactory,
     nodes_dir: PathBuf,
-    limits: Limits,
+    limits: NodeLimits,
     /// Identifies this supervisor among all running ones.
     token: String,
     nodes: Vec<NodeFiles>,
@@ -80,28 +82,31 @@ struct NodeFiles {
     stderr: Mutex<StderrLog>,
 }
 
-struct Node {
+struct NodeHandle {
     credit: Arc<Semaphore>,
     current: Option<Arc<Incarnation>>,
-    /// The task of the current incarnation; it waits for the previous ones.
+    /// The task of the current incarnation, which first waits for the previous incarnation's task.
     task: Option<JoinHandle<()>>,
 }
 
 impl Supervisor {
-    /// Creates the directories `nodes_dir/ID/`, unless the program has one, and the logs
-    /// `nodes_dir/ID.stderr.log`; starts nothing yet. Paths in `program` are relative to the
-    /// current directory.
+    /// Creates a supervisor without starting any process.
+    ///
+    /// Creates the log `nodes_dir/ID.stderr.log` for each node, and the directory `nodes_dir/ID/`
+    /// unless the program has its own working directory. Paths in `program` are relative to the
+    /// current directory. Fails if a directory or log cannot be created.
     pub fn new(
         program: &Program,
         nodes_dir: &Path,
         node_ids: &[String],
-        limits: Limits,
+        limits: NodeLimits,
         events: mpsc::Sender<NodeEvent>,
     ) -> io::Result<Self> {
-        // qemu-user refuses it. Then only children that detach are lost, as `doctor` says.
-        let _refused = crate::system::adopt_orphans();
-        let here = std::env::current_dir()?;
-        let nodes_dir = here.join(nodes_dir);
+        // This fails under qemu-user. Only daemonized children then escape cleanup, which `doctor`
+        // reports.
+        let _refused = crate::system::set_child_subreaper();
+        let cwd = std::env::current_dir()?;
+        let nodes_dir = cwd.join(nodes_dir);
         let nodes = node_ids
             .iter()
             .map(|id| {
@@ -111,9 +116,9 @@ impl Supervisor {
                 NodeFiles::create(&nodes_dir, id, &limits)
             })
             .collect::<io::Result<Vec<_>>>()?;
-        let program = program.anchored(&here);
-        let credit = || Arc::new(Semaphore::new(limits.unread_bytes));
-        let handles = node_ids.iter().map(|_| Node {
+        let program = program.to_absolute(&cwd);
+        let credit = || Arc::new(Semaphore::new(limits.max_unread_bytes));
+        let handles = node_ids.iter().map(|_| NodeHandle {
             credit: credit(),
             current: None,
             task: None,
@@ -122,8 +127,8 @@ impl Supervisor {
             nodes: handles.collect(),
             events,
             closing: watch::channel(false).0,
-            setting: Arc::new(Setting {
-                sandboxes: Sandboxes::new(&program, &nodes_dir),
+            shared: Arc::new(SharedState {
+                sandboxes: SandboxFactory::new(&program, &nodes_dir),
                 program,
                 nodes_dir,
                 limits,
@@ -135,133 +140,138 @@ impl Supervisor {
         })
     }
 
-    /// Starts a process for `node`; `Started` or `StartFailed` follows as an event. If the previous
-    /// process was killed, the new one starts after its exit. False, without effect, if it was not
-    /// killed. Must be called inside the runtime.
+    /// Starts a process for `node`. The result is reported by a `Started` or `StartFailed` event.
+    ///
+    /// If the previous process was killed, the new one starts after it exits. If the previous
+    /// process is still live, does nothing and returns false. Must be called from within the tokio
+    /// runtime.
     pub fn start(&mut self, node: usize) -> bool {
         let handle = &mut self.nodes[node];
         let number = match &handle.current {
-            Some(incarnation) if incarnation.lifecycle().takes_input() => return false,
+            Some(incarnation) if incarnation.lifecycle().accepts_input() => return false,
             Some(incarnation) => incarnation.number + 1,
             None => 1,
         };
         let incarnation = Arc::new(Incarnation::new(
             number,
-            self.setting.limits.stdin_backlog_bytes,
+            self.shared.limits.stdin_backlog_bytes,
         ));
-        let reporter = Reporter {
+        let reporter = EventSender {
             node,
             incarnation: number,
             events: self.events.clone(),
             closing: self.closing.subscribe(),
             credit: Arc::clone(&handle.credit),
-            credit_bytes: self.setting.limits.unread_bytes,
+            credit_bytes: self.shared.limits.max_unread_bytes,
         };
         handle.current = Some(Arc::clone(&incarnation));
         let previous = handle.task.take();
-        let setting = Arc::clone(&self.setting);
+        let shared = Arc::clone(&self.shared);
         handle.task = Some(tokio::spawn(incarnation::run(
             incarnation,
-            setting,
+            shared,
             reporter,
             previous,
         )));
         true
     }
 
-    /// Queues a line (without its newline) for the node's stdin, from `start` on. Never waits.
-    pub fn send(&mut self, node: usize, line: &[u8]) -> Result<(), Undelivered> {
+    /// Queues a line (without its newline) for the node's stdin, without blocking. Lines are
+    /// accepted as soon as `start` has been called.
+    pub fn send(&mut self, node: usize, line: &[u8]) -> Result<(), SendError> {
         match &self.nodes[node].current {
-            Some(incarnation) if incarnation.lifecycle().takes_input() => {
+            Some(incarnation) if incarnation.lifecycle().accepts_input() => {
                 incarnation.outbox.push(line)
             }
-            _ => Err(Undelivered::NotRunning),
+            _ => Err(SendError::NotRunning),
         }
     }
 
-    /// Kills the node with all the processes it started; `Exited` follows. Output written before
-    /// may still arrive. False if there is nothing to kill.
+    /// Kills the node's process and all its descendants, or returns false if there is nothing to
+    /// kill. An `Exited` event follows, possibly after output that was already written.
     pub fn kill(&mut self, node: usize) -> bool {
-        // `ps` would hold up all nodes. The group is killed now, and the rest after its exit.
+        // Outside Linux, reading the table runs `ps`, which would stall all nodes. In that case,
+        // kill the process group now and other descendants after it exits.
         let table = crate::system::IS_LINUX.then(ProcessTable::read);
         self.nodes[node].kill(&table.unwrap_or_default())
     }
 
-    /// Stops the node's process group with SIGSTOP. False unless it is running.
+    /// Sends SIGSTOP to the node's process group. Returns false if the node is not running.
     pub fn pause(&mut self, node: usize) -> bool {
-        self.step(node, Step::Pause)
+        self.transition(node, Transition::Pause)
     }
 
-    /// Continues the node's process group with SIGCONT. False unless it is paused.
+    /// Sends SIGCONT to the node's process group. Returns false if the node is not paused.
     pub fn resume(&mut self, node: usize) -> bool {
-        self.step(node, Step::Resume)
+        self.transition(node, Transition::Resume)
     }
 
-    /// Closes the node's stdin after the queued lines.
+    /// Closes the node's stdin once the queued lines have been written.
     pub fn close_stdin(&mut self, node: usize) {
         if let Some(incarnation) = &self.nodes[node].current {
-            incarnation.outbox.end();
+            incarnation.outbox.close();
         }
     }
 
-    /// State of the node's latest process; `None` before its first start.
+    /// Returns the state of the node's latest process, or `None` if it was never started.
     #[must_use]
-    pub fn lifecycle(&self, node: usize) -> Option<Lifecycle> {
+    pub fn lifecycle(&self, node: usize) -> Option<ProcessState> {
         self.nodes[node]
             .current
             .as_ref()
             .map(|incarnation| incarnation.lifecycle())
     }
 
-    /// The node's process and all processes it started that still exist.
+    /// Returns the pids of the node's process and its live descendants.
     #[must_use]
     pub fn processes(&self, node: usize) -> Vec<Pid> {
         let current = self.nodes[node].current.as_ref();
         current.map_or(Vec::new(), |incarnation| {
-            incarnation.processes(&ProcessTable::read())
+            incarnation.pids(&ProcessTable::read())
         })
     }
 
-    /// The last lines of the node's stderr.
+    /// Returns the last lines of the node's stderr.
     #[must_use]
     pub fn stderr_tail(&self, node: usize) -> Vec<String> {
-        lock(&self.setting.nodes[node].stderr).tail()
+        lock(&self.shared.nodes[node].stderr).tail()
     }
 
-    /// Records when nodes write to stderr, counted from this instant.
-    pub fn time_stderr_from(&self, begun: tokio::time::Instant) {
-        for node in &self.setting.nodes {
-            lock(&node.stderr).begun = Some(begun);
+    /// Starts recording the times of stderr writes, relative to `start`.
+    pub fn enable_stderr_timestamps(&self, start: tokio::time::Instant) {
+        for node in &self.shared.nodes {
+            lock(&node.stderr).start_time = Some(start);
         }
     }
 
-    /// Whether the node's stderr log is incomplete.
+    /// Returns true if the node's stderr log is incomplete.
     #[must_use]
-    pub fn stderr_truncated(&self, node: usize) -> bool {
-        lock(&self.setting.nodes[node].stderr).truncated()
+    pub fn is_stderr_truncated(&self, node: usize) -> bool {
+        lock(&self.shared.nodes[node].stderr).is_truncated()
     }
 
-    /// Kills all processes and returns when they are gone. From now on events that do not fit into
-    /// the channel are dropped, so they need no receiver.
+    /// Kills all processes and waits for them to exit. After this call, events that do not fit in
+    /// the channel are dropped, so the caller can stop receiving.
     pub async fn shutdown(&mut self) {
         self.closing.send_replace(true);
-        let table = self.setting.tables.take().await;
+        let table = self.shared.tables.get_fresh().await;
         for node in &self.nodes {
             node.kill(&table);
         }
         for node in &mut self.nodes {
             if let Some(task) = node.task.take() {
-                // A panic there is reported by the runtime, and `KillOnDrop` kills the processes.
+                // If the task panicked, the runtime reports it and `KillOnDrop` kills the
+                // processes.
                 let _ = task.await;
             }
         }
     }
 
-    fn step(&self, node: usize, step: Step) -> bool {
+    fn transition(&self, node: usize, step: Transition) -> bool {
         self.nodes[node]
             .current
             .as_ref()
-            .is_some_and(|incarnation| incarnation.step(step))
+            .is_some_and(|incarnation| incarnation.transition(step))
     }
 }
 
@@ -279,14 +289,15 @@ impl Drop for Supervisor {
                 task.abort();
             }
         }
-        // A program that works elsewhere has only temporary files there.
-        for node in (0..self.nodes.len()).filter(|_| self.setting.program.dir.is_some()) {
-            let _ = results::run_dir::remove_tree(&self.setting.home(node));
+        // If the program has its own working directory, the node directories hold only temporary
+        // files.
+        for node in (0..self.nodes.len()).filter(|_| self.shared.program.dir.is_some()) {
+            let _ = results::run_dir::remove_tree(&self.shared.home_dir(node));
         }
     }
 }
 
-impl Node {
+impl NodeHandle {
     fn kill(&self, table: &ProcessTable) -> bool {
         self.current
             .as_ref()
@@ -294,23 +305,23 @@ impl Node {
     }
 }
 
-impl Setting {
-    /// The directory of a node's own files.
-    fn home(&self, node: usize) -> PathBuf {
+impl SharedState {
+    /// Returns the node's private directory.
+    fn home_dir(&self, node: usize) -> PathBuf {
         self.nodes_dir.join(&self.nodes[node].id)
     }
 
-    /// The value of the environment variable that marks the processes of a node.
-    fn mark(&self, node: usize) -> String {
+    /// Returns the value of the environment variable that marks the node's processes.
+    fn marker(&self, node: usize) -> String {
         format!("{}/{}", self.token, self.nodes[node].id)
     }
 }
 
 impl NodeFiles {
-    fn create(nodes_dir: &Path, id: &str, limits: &Limits) -> io::Result<Self> {
+    fn create(nodes_dir: &Path, id: &str, limits: &NodeLimits) -> io::Result<Self> {
         std::fs::create_dir_all(nodes_dir)?;
         let log = nodes_dir.join(format!("{id}.stderr.log"));
-        let log = StderrLog::open(&log, limits.stderr_bytes, limits.stderr_tail_lines)?;
+        let log = StderrLog::open(&log, limits.max_stderr_bytes, limits.stderr_tail_lines)?;
         Ok(Self {
             id: id.to_owned(),
             stderr: Mutex::new(log),
@@ -318,7 +329,7 @@ impl NodeFiles {
     }
 }
 
-/// Process id of the harness and a counter within it.
+/// Returns a token that is unique on this host, made of the harness's pid and a counter.
 fn unique_token() -> String {
     static COUNT: AtomicU64 = AtomicU64::new(0);
     format!(
@@ -328,7 +339,8 @@ fn unique_token() -> String {
     )
 }
 
-/// Locks even a poisoned mutex: a panic elsewhere must not prevent killing the processes.
+/// Locks a mutex and ignores poisoning, so that a panic elsewhere cannot prevent the processes from
+/// being killed.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! The queue of lines for a node's stdin: bounded in bytes, and never blocking the harness.
+//! A bounded, non-blocking queue of lines for a node's stdin.
 
 use super::lock;
 use std::fmt;
@@ -8,23 +8,23 @@ use tokio::process::ChildStdin;
 use tokio::sync::Notify;
 
 /// Maximum size of one `write`.
-const WRITE_BYTES: usize = 64 * 1024;
+const MAX_WRITE_BYTES: usize = 64 * 1024;
 
-/// Why a line was not queued for a node.
+/// The error returned when a line cannot be queued for a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Undelivered {
+pub enum SendError {
     /// The node does not read its stdin, and the queue is full.
     Full {
-        /// Number of bytes that wait for the node.
+        /// Number of bytes in the queue.
         queued_bytes: usize,
     },
     /// The node or the harness closed this stdin.
     StdinClosed,
-    /// The node has no process now.
+    /// The node has no running process.
     NotRunning,
 }
 
-impl fmt::Display for Undelivered {
+impl fmt::Display for SendError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Full { queued_bytes } => {
@@ -39,9 +39,9 @@ impl fmt::Display for Undelivered {
     }
 }
 
-impl std::error::Error for Undelivered {}
+impl std::error::Error for SendError {}
 
-/// The queue of one incarnation. Lines are joined in one buffer, so that many small lines become
+/// The stdin queue of one incarnation. Lines share one buffer, so that many small lines need only
 /// one `write`.
 pub(super) struct Outbox {
     queue: Mutex<Queue>,
@@ -54,13 +54,14 @@ struct Queue {
     pending: Vec<u8>,
     /// Taken from `pending` by the writer, but not written yet.
     in_flight_bytes: usize,
-    /// No more lines follow; close stdin when all is written.
-    ending: bool,
+    /// Whether stdin should be closed once all queued lines are written.
+    closing: bool,
     /// The node closed its stdin.
     broken: bool,
 }
 
 impl Outbox {
+    /// Creates a queue that rejects lines while it holds `limit_bytes` or more.
     pub(super) fn new(limit_bytes: usize) -> Self {
         Self {
             queue: Mutex::default(),
@@ -70,15 +71,16 @@ impl Outbox {
     }
 
     /// Queues `line` and a newline.
-    pub(super) fn push(&self, line: &[u8]) -> Result<(), Undelivered> {
+    pub(super) fn push(&self, line: &[u8]) -> Result<(), SendError> {
         let mut queue = lock(&self.queue);
-        if queue.ending || queue.broken {
-            return Err(Undelivered::StdinClosed);
+        if queue.closing || queue.broken {
+            return Err(SendError::StdinClosed);
         }
         let queued_bytes = queue.pending.len() + queue.in_flight_bytes;
-        // One line may pass the limit, so that the longest line of stdout fits into a stdin.
+        // One line may exceed the limit, so that any line that a node can print can also be
+        // delivered.
         if queued_bytes >= self.limit_bytes {
-            return Err(Undelivered::Full { queued_bytes });
+            return Err(SendError::Full { queued_bytes });
         }
         queue.pending.extend_from_slice(line);
         queue.pending.push(b'\n');
@@ -86,19 +88,19 @@ impl Outbox {
         Ok(())
     }
 
-    /// Closes stdin after what is queued.
-    pub(super) fn end(&self) {
-        lock(&self.queue).ending = true;
+    /// Closes stdin once the queued lines have been written.
+    pub(super) fn close(&self) {
+        lock(&self.queue).closing = true;
         self.changed.notify_one();
     }
 
-    /// Writes the queued lines until `end` is called or the node closes its stdin (EPIPE), which is
-    /// no error of the harness.
-    pub(super) async fn feed(&self, mut stdin: ChildStdin) {
+    /// Writes queued lines to `stdin` until the queue is closed and empty, or until the node closes
+    /// its stdin. EPIPE is not treated as an error.
+    pub(super) async fn drain_to(&self, mut stdin: ChildStdin) {
         while let Some(block) = self.next_block().await {
-            for part in block.chunks(WRITE_BYTES) {
+            for part in block.chunks(MAX_WRITE_BYTES) {
                 if stdin.write_all(part).await.is_err() {
-                    return self.give_up();
+                    return self.mark_broken();
                 }
                 lock(&self.queue).in_flight_bytes -= part.len();
             }
@@ -114,7 +116,7 @@ impl Outbox {
                     queue.in_flight_bytes = block.len();
                     return Some(block);
                 }
-                if queue.ending {
+                if queue.closing {
                     return None;
                 }
             }
@@ -122,7 +124,7 @@ impl Outbox {
         }
     }
 
-    fn give_up(&self) {
+    fn mark_broken(&self) {
         *lock(&self.queue) = Queue {
             broken: true,
             ..Queue::default()

@@ -1,40 +1,41 @@
 //! The process tree of this machine.
 
-use crate::system::{IS_LINUX, Process};
+use crate::system::{IS_LINUX, ProcessInfo};
 use nix::unistd::{Pid, getpid};
 use std::collections::BTreeMap;
 
-/// All processes at one moment, by parent.
+/// A snapshot of all processes, indexed by parent pid.
 #[derive(Default)]
 pub(super) struct ProcessTable {
-    children: BTreeMap<Pid, Vec<Process>>,
+    children: BTreeMap<Pid, Vec<ProcessInfo>>,
 }
 
 impl ProcessTable {
+    /// Takes a snapshot of all processes on this machine.
     pub(super) fn read() -> Self {
-        let mut children: BTreeMap<Pid, Vec<Process>> = BTreeMap::new();
-        for process in Process::read_all() {
+        let mut children: BTreeMap<Pid, Vec<ProcessInfo>> = BTreeMap::new();
+        for process in ProcessInfo::read_all() {
             children.entry(process.parent).or_default().push(process);
         }
         Self { children }
     }
 
-    /// The children of `pid`.
-    pub(super) fn children(&self, pid: Pid) -> &[Process] {
+    /// Returns the children of `pid`.
+    pub(super) fn children(&self, pid: Pid) -> &[ProcessInfo] {
         self.children.get(&pid).map_or(&[], Vec::as_slice)
     }
 
-    /// The processes among which leaders and orphans are: the children of the harness where it
-    /// adopts orphans, else all.
-    pub(super) fn possible_orphans(&self) -> impl Iterator<Item = &Process> {
+    /// Returns the processes that may be node leaders or orphans. On Linux, where the harness
+    /// adopts orphans, these are its children. On other systems they are all processes.
+    pub(super) fn possible_orphans(&self) -> impl Iterator<Item = &ProcessInfo> {
         let harness = getpid();
         let parents = self.children.iter();
         let adopters = parents.filter(move |(parent, _)| !IS_LINUX || **parent == harness);
         adopters.flat_map(|(_, children)| children)
     }
 
-    /// All descendants of `pid`.
-    pub(super) fn descendants(&self, pid: Pid) -> Vec<Process> {
+    /// Returns all descendants of `pid`, in breadth-first order.
+    pub(super) fn descendants(&self, pid: Pid) -> Vec<ProcessInfo> {
         let mut found = self.children(pid).to_vec();
         let mut next = 0;
         while let Some(process) = found.get(next) {

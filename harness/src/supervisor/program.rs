@@ -8,34 +8,35 @@ use std::path::{Path, PathBuf};
 pub struct Program {
     /// A path, or a bare name that is looked up in `PATH`.
     pub bin: PathBuf,
-    /// Its arguments.
+    /// The command-line arguments.
     pub args: Vec<String>,
-    /// Environment variables added to those of all programs.
+    /// Environment variables to set in addition to those that every program gets.
     pub env: Vec<(String, String)>,
-    /// Working directory; by default each node gets its own. Relative paths of the program begin
-    /// there, and its arguments are left as they are.
+    /// The working directory. By default each node gets its own. If set, a relative `bin` is
+    /// resolved against it and the arguments are left unchanged.
     pub dir: Option<PathBuf>,
-    /// All that was handed in with it, which it may read; by default the directory that it is in.
+    /// The submission directory, which the program may read. Defaults to the directory that
+    /// contains the program.
     pub folder: Option<PathBuf>,
-    /// Its use of Go's caches.
-    pub go_cache: GoCache,
+    /// The program's access to the shared Go caches.
+    pub go_cache: GoCacheAccess,
 }
 
-/// The use of the caches of Go that all programs share. Without them every build would compile the
-/// standard library.
+/// A program's access to the Go caches that all programs share. Without these caches, every build
+/// would compile the standard library.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub enum GoCache {
-    /// None: it has its own.
+pub enum GoCacheAccess {
+    /// No access. The program uses private caches.
     #[default]
     Own,
-    /// `go run` after a build.
+    /// Read-only access, for `go run` after a build.
     Reads,
-    /// `go build`, which executes nothing of what it builds.
+    /// Write access, for `go build`, which does not execute the code that it builds.
     Fills,
 }
 
 impl Program {
-    /// A program with arguments, which runs in the directory of each node.
+    /// Creates a program that runs in each node's own directory.
     #[must_use]
     pub fn new(bin: impl Into<PathBuf>, args: &[String]) -> Self {
         Self {
@@ -45,8 +46,8 @@ impl Program {
         }
     }
 
-    /// The program for one item of a suite: `{item}` and `{workload}` in its path and arguments are
-    /// replaced by these.
+    /// Returns a copy for one suite item, with the placeholders `{item}` and `{workload}`
+    /// substituted in its path and arguments.
     #[must_use]
     pub fn for_item(&self, item: &str, workload: &str) -> Self {
         let fill = |text: &str| text.replace("{item}", item).replace("{workload}", workload);
@@ -60,80 +61,89 @@ impl Program {
         }
     }
 
-    /// The program with absolute paths, because each node runs in its own directory. Symbolic links
-    /// are kept: a Python of a virtual environment finds its files by the link's path. An argument
-    /// that names an existing path (`node.py`, `./config`, `.`) becomes absolute as well, so that
-    /// `--bin python3 -- node.py` works. A bare name found neither in `PATH` nor in `here` is kept.
+    /// Returns a copy whose paths are resolved against `base`. This is needed because each node
+    /// runs in its own directory.
+    ///
+    /// Symbolic links are not resolved, because Python locates its virtual environment by the
+    /// link's path. An argument that names an existing path (`node.py`, `./config`, `.`) also
+    /// becomes absolute, so that `--bin python3 -- node.py` works. A bare name without an extension
+    /// that is found in neither `PATH` nor `base` is left unchanged.
     #[must_use]
-    pub fn anchored(&self, here: &Path) -> Self {
-        let folder = self.folder.as_ref().map(|folder| tidy(here.join(folder)));
+    pub fn to_absolute(&self, base: &Path) -> Self {
+        let folder = self
+            .folder
+            .as_ref()
+            .map(|folder| normalize(base.join(folder)));
         if let Some(dir) = &self.dir {
-            let dir = here.join(dir);
+            let dir = base.join(dir);
             return Self {
-                bin: self.find_bin(&dir),
+                bin: self.resolve_bin(&dir),
                 dir: Some(dir),
                 folder,
                 ..self.clone()
             };
         }
         Self {
-            bin: self.find_bin(here),
+            bin: self.resolve_bin(base),
             args: self
                 .args
                 .iter()
-                .map(|arg| anchored_arg(arg, here))
+                .map(|arg| absolute_arg(arg, base))
                 .collect(),
             folder,
             ..self.clone()
         }
     }
 
-    /// Whether the program is a bare name, without any directory.
+    /// Returns true if `bin` has no directory component.
     #[must_use]
     pub fn is_bare_name(&self) -> bool {
         self.bin.components().count() == 1 && !self.bin.to_string_lossy().contains('/')
     }
 
-    fn find_bin(&self, here: &Path) -> PathBuf {
-        let file = || tidy(here.join(&self.bin));
+    fn resolve_bin(&self, base: &Path) -> PathBuf {
+        let file = || normalize(base.join(&self.bin));
         if !self.is_bare_name() {
             return file();
         }
-        // `main.py` means a file in `here`, though a shell would need `./main.py`.
-        let is_file = || self.bin.extension().is_some() || here.join(&self.bin).is_file();
-        find_in_path(&self.bin, here)
+        // `main.py` refers to a file in `base`, although a shell would require `./main.py`.
+        let is_file = || self.bin.extension().is_some() || base.join(&self.bin).is_file();
+        find_in_path(&self.bin, base)
             .or_else(|| is_file().then(file))
             .unwrap_or_else(|| self.bin.clone())
     }
 }
 
-/// Looks up a bare name in `PATH`, as a shell does.
-pub(crate) fn find_in_path(name: &Path, here: &Path) -> Option<PathBuf> {
-    let path = crate::confine::variable("PATH")?;
-    let candidates = env::split_paths(&path).map(|dir| here.join(dir).join(name));
+/// Looks up a bare name in `PATH`, as a shell does. Relative entries are resolved against `base`.
+pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
+    let path = crate::confine::env_var("PATH")?;
+    let candidates = env::split_paths(&path).map(|dir| base.join(dir).join(name));
     candidates
         .into_iter()
         .find(|candidate| is_executable_file(candidate))
 }
 
-/// A regular file that this user may execute.
+/// Returns true if `path` is a regular file that the current user may execute.
 pub(super) fn is_executable_file(path: &Path) -> bool {
     use nix::unistd::{AccessFlags, access};
     path.is_file() && access(path, AccessFlags::X_OK).is_ok()
 }
 
-fn anchored_arg(arg: &str, here: &Path) -> String {
-    let path = here.join(arg);
-    let is_place = arg == "." || arg == ".." || arg.starts_with("./") || arg.starts_with("../");
-    let names_something = path.is_file() || is_place && path.exists();
-    let anchored = (!arg.starts_with('-') && names_something).then(|| tidy(path).into_os_string());
-    anchored
+fn absolute_arg(arg: &str, base: &Path) -> String {
+    let path = base.join(arg);
+    let is_explicit_path =
+        arg == "." || arg == ".." || arg.starts_with("./") || arg.starts_with("../");
+    let is_existing_path = path.is_file() || is_explicit_path && path.exists();
+    let absolute =
+        (!arg.starts_with('-') && is_existing_path).then(|| normalize(path).into_os_string());
+    absolute
         .and_then(|path| path.into_string().ok())
         .unwrap_or_else(|| arg.to_owned())
 }
 
-/// Removes `./` components. `..` stays, because it may follow a symbolic link.
-fn tidy(path: PathBuf) -> PathBuf {
+/// Makes a path absolute and removes `.` components. `..` is kept, because it may follow a symbolic
+/// link.
+fn normalize(path: PathBuf) -> PathBuf {
     std::path::absolute(&path).unwrap_or(path)
 }
 
@@ -152,14 +162,14 @@ mod tests {
     }
 
     #[test]
-    fn relative_paths_are_taken_from_the_directory_of_the_harness() {
+    fn resolves_relative_paths_against_base() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("node.py"), "").unwrap();
         let anchored = program(
             "./node.py",
             &["node.py", "./node.py", ".", "--node.py", "five"],
         )
-        .anchored(dir.path());
+        .to_absolute(dir.path());
         let here = dir.path().to_string_lossy().into_owned();
         assert_eq!(anchored.bin, dir.path().join("node.py"));
         let file = format!("{here}/node.py");
@@ -167,16 +177,16 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_name_is_looked_up_in_path_and_then_here() {
+    fn bare_name_is_looked_up_in_path_then_base() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("sh"), "").unwrap();
         assert!(is_executable_file(
-            &program("sh", &[]).anchored(dir.path()).bin
+            &program("sh", &[]).to_absolute(dir.path()).bin
         ));
         fs::write(dir.path().join("main.py"), "").unwrap();
-        let here = program("main.py", &[]).anchored(dir.path());
+        let here = program("main.py", &[]).to_absolute(dir.path());
         assert_eq!(here.bin, dir.path().join("main.py"));
         let missing = program("no-such-program-anywhere", &[]);
-        assert_eq!(missing.anchored(dir.path()), missing);
+        assert_eq!(missing.to_absolute(dir.path()), missing);
     }
 }

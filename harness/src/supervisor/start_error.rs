@@ -1,11 +1,11 @@
-//! Errors of starting a program, with hints for the user.
+//! Errors from starting a program, with hints for the user.
 
 use super::program::Program;
 use nix::libc::{E2BIG, EACCES, EISDIR, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR};
 use std::io;
 use std::path::PathBuf;
 
-/// The errors of `execve` that the program's file or arguments cause.
+/// The `execve` errors that are caused by the program's file or arguments, and not by the host.
 const PROGRAM_ERRNOS: [i32; 8] = [
     E2BIG,
     EACCES,
@@ -17,7 +17,7 @@ const PROGRAM_ERRNOS: [i32; 8] = [
     ENOTDIR,
 ];
 
-/// Why a process could not be started.
+/// The error returned when a process cannot be started.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StartError {
     /// No such file.
@@ -25,8 +25,8 @@ pub enum StartError {
     NotFound {
         /// The requested path.
         file: PathBuf,
-        /// Files of that directory with similar names.
-        nearest: Vec<String>,
+        /// Files with similar names in the same directory.
+        suggestions: Vec<String>,
     },
     /// A bare name found neither in `PATH` nor in the current directory.
     #[error("there is no program {name} in the directories of PATH")]
@@ -40,7 +40,7 @@ pub enum StartError {
         /// The requested path.
         file: PathBuf,
     },
-    /// The file lacks the permission to be executed.
+    /// The file does not have execute permission.
     #[error("{} is not executable", file.display())]
     NotExecutable {
         /// The requested path.
@@ -48,36 +48,36 @@ pub enum StartError {
     },
     /// The interpreter of the script is not installed.
     #[error("the first line of {} asks for the interpreter {interpreter}, which is not installed", file.display())]
-    NoInterpreter {
+    MissingInterpreter {
         /// The script.
         file: PathBuf,
-        /// The interpreter that its first line names.
+        /// The interpreter that the shebang line names.
         interpreter: String,
     },
-    /// The first line of the script ends with CR LF, so the CR counts as a part of the name.
+    /// The shebang line ends with CRLF, so the CR is treated as part of the interpreter name.
     #[error("the lines of {} end as on Windows (CR LF), so its interpreter is not found", file.display())]
-    WindowsLineEnds {
+    CrlfLineEndings {
         /// The script.
         file: PathBuf,
     },
     /// Neither a binary for this machine nor a script with a `#!` line.
     #[error("{} is no program that this machine can run", file.display())]
-    NoFormat {
+    UnknownFormat {
         /// The requested path.
         file: PathBuf,
-        /// The first line that a script of this kind should have.
-        first_line: Option<&'static str>,
+        /// The shebang line to suggest for this kind of script, if known.
+        suggested_shebang: Option<&'static str>,
     },
-    /// A parent directory of the file may not be entered.
+    /// The user lacks search permission for a parent directory of the file.
     #[error("the directory {} may not be entered", directory.display())]
-    NoAccess {
+    PermissionDenied {
         /// The directory.
         directory: PathBuf,
     },
-    /// The machine could not provide a process, a pipe or a sandbox. The program is not at fault.
+    /// The host could not provide a process, a pipe or a sandbox. The program is not at fault.
     #[error("this machine could not start a process: {reason}")]
-    Machine {
-        /// Message of the operating system.
+    HostFailure {
+        /// The operating system's error message.
         reason: String,
     },
     /// Any other error.
@@ -85,22 +85,26 @@ pub enum StartError {
     Other {
         /// The requested path.
         file: PathBuf,
-        /// Message of the operating system.
+        /// The operating system's error message.
         reason: String,
     },
 }
 
 impl StartError {
-    /// How to fix it.
+    /// Returns a suggestion for fixing the error, if there is one.
     #[must_use]
     pub fn hint(&self) -> Option<String> {
         match self {
-            Self::NotFound { nearest, .. } if nearest.is_empty() => {
+            Self::NotFound {
+                suggestions: nearest,
+                ..
+            } if nearest.is_empty() => {
                 Some("check the path; it is taken from the directory you are in".to_owned())
             }
-            Self::NotFound { nearest, .. } => {
-                Some(format!("did you mean {}?", nearest.join(" or ")))
-            }
+            Self::NotFound {
+                suggestions: nearest,
+                ..
+            } => Some(format!("did you mean {}?", nearest.join(" or "))),
             Self::NotInPath { name } => Some(format!(
                 "install {name}, or give the path of a file, such as ./{name}"
             )),
@@ -109,39 +113,43 @@ impl StartError {
                 file.join("node.py").display()
             )),
             Self::NotExecutable { file } => Some(format!("chmod +x {}", file.display())),
-            Self::NoInterpreter { interpreter, .. } => Some(format!(
+            Self::MissingInterpreter { interpreter, .. } => Some(format!(
                 "check the spelling of {interpreter} in the first line, or install it"
             )),
-            Self::WindowsLineEnds { file } => Some(format!("sed -i 's/\\r$//' {}", file.display())),
-            Self::NoFormat {
-                first_line: Some(line),
+            Self::CrlfLineEndings { file } => Some(format!("sed -i 's/\\r$//' {}", file.display())),
+            Self::UnknownFormat {
+                suggested_shebang: Some(line),
                 ..
             } => Some(format!("the first line of the file must be: {line}")),
-            Self::NoFormat {
-                first_line: None, ..
+            Self::UnknownFormat {
+                suggested_shebang: None,
+                ..
             } => Some(
                 "a script needs a first line such as #!/usr/bin/env python3; \
                  a compiled program must be built for this machine"
                     .to_owned(),
             ),
-            Self::NoAccess { directory } => Some(format!("chmod +x {}", directory.display())),
-            Self::Machine { .. } | Self::Other { .. } => None,
+            Self::PermissionDenied { directory } => {
+                Some(format!("chmod +x {}", directory.display()))
+            }
+            Self::HostFailure { .. } | Self::Other { .. } => None,
         }
     }
 
-    /// Finds the cause after the operating system refused to run `program`.
+    /// Determines the specific cause of `error`, which the operating system returned when spawning
+    /// `program`.
     pub(crate) fn diagnose(program: &Program, error: &io::Error) -> Self {
         if error
             .raw_os_error()
             .is_some_and(|errno| !PROGRAM_ERRNOS.contains(&errno))
         {
             let reason = error.to_string();
-            return Self::Machine { reason };
+            return Self::HostFailure { reason };
         }
         let unknown = Self::Other {
             file: program.bin.clone(),
             reason: error.to_string(),
         };
-        program.check().err().unwrap_or(unknown)
+        program.validate().err().unwrap_or(unknown)
     }
 }

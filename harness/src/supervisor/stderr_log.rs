@@ -1,6 +1,7 @@
-//! A node's stderr: a bounded file, and its last lines in memory.
+//! Logs a node's stderr to a size-limited file, and keeps the last lines in memory.
 //!
-//! `ID.stderr.times` has a line `OFFSET TIME_NS` wherever the time in the log moves on.
+//! A companion file, `ID.stderr.times`, maps log offsets to times. It has one `OFFSET TIME_NS` line
+//! for each point at which the time changed.
 
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
@@ -10,86 +11,93 @@ use std::path::{Path, PathBuf};
 use tokio::time::Instant;
 
 /// Maximum number of bytes kept per line of the tail.
-const TAIL_LINE_BYTES: usize = 1000;
-/// Maximum number of times of one log.
-const MAX_TIMES: u32 = 200_000;
+const MAX_TAIL_LINE_BYTES: usize = 1000;
+/// Maximum number of timestamps per log.
+const MAX_TIMESTAMPS: u32 = 200_000;
 
 /// The stderr log of one node. Restarts of the node append to it.
 pub(crate) struct StderrLog {
     file: File,
-    /// The beginning of a run in real time.
-    pub(super) begun: Option<Instant>,
+    /// The start of a real-time run. If set, `append` timestamps output relative to it.
+    pub(super) start_time: Option<Instant>,
     times_path: PathBuf,
-    /// Created with the first output.
+    /// The timestamp file, which is created on first use.
     times: Option<File>,
-    times_left: u32,
+    remaining_timestamps: u32,
     last_ns: Option<u64>,
     written_bytes: u64,
     limit_bytes: u64,
     truncated: bool,
     tail: VecDeque<String>,
     tail_lines: usize,
-    /// The last line, not yet ended by a newline.
-    unfinished: Vec<u8>,
+    /// The last line, if its newline has not arrived yet.
+    partial_line: Vec<u8>,
 }
 
 impl StderrLog {
+    /// Opens the log at `path` for appending. The file is limited to `limit_bytes`, and the last
+    /// `tail_lines` lines are kept in memory.
     pub(crate) fn open(path: &Path, limit_bytes: u64, tail_lines: usize) -> io::Result<Self> {
         let file = OpenOptions::new().create(true).append(true).open(path)?;
         Ok(Self {
             written_bytes: file.metadata()?.len(),
             file,
-            begun: None,
+            start_time: None,
             times_path: path.with_extension("times"),
             times: None,
-            times_left: MAX_TIMES,
+            remaining_timestamps: MAX_TIMESTAMPS,
             last_ns: None,
             limit_bytes,
             truncated: false,
             tail: VecDeque::new(),
             tail_lines,
-            unfinished: Vec::new(),
+            partial_line: Vec::new(),
         })
     }
 
-    /// Records the time of the output that follows.
-    pub(crate) fn mark(&mut self, time_ns: u64) {
-        if self.truncated || self.times_left == 0 || self.last_ns.replace(time_ns) == Some(time_ns)
+    /// Records the timestamp of the output that is appended next.
+    pub(crate) fn record_timestamp(&mut self, time_ns: u64) {
+        if self.truncated
+            || self.remaining_timestamps == 0
+            || self.last_ns.replace(time_ns) == Some(time_ns)
         {
             return;
         }
-        self.times_left -= 1;
+        self.remaining_timestamps -= 1;
         self.times = self
             .times
             .take()
             .or_else(|| File::create(&self.times_path).ok());
         if let Some(times) = &mut self.times {
-            // Only pages show times: a run goes on without them.
+            // Timestamps are only used in HTML reports, so a write error is ignored.
             let _ = times.write_all(format!("{} {time_ns}\n", self.written_bytes).as_bytes());
         }
     }
 
-    /// Appends output of the node. A full disk counts as truncation: the run goes on.
+    /// Appends the node's output. A write error, such as a full disk, marks the log as truncated
+    /// and does not stop the run.
     pub(crate) fn append(&mut self, bytes: &[u8]) {
-        if let Some(begun) = self.begun {
-            self.mark(begun.elapsed().as_nanos() as u64);
+        if let Some(begun) = self.start_time {
+            self.record_timestamp(begun.elapsed().as_nanos() as u64);
         }
         self.append_to_file(bytes);
         for byte in bytes {
             match byte {
                 b'\n' => self.finish_line(),
-                _ if self.unfinished.len() < TAIL_LINE_BYTES => self.unfinished.push(*byte),
+                _ if self.partial_line.len() < MAX_TAIL_LINE_BYTES => self.partial_line.push(*byte),
                 _ => {}
             }
         }
     }
 
+    /// Returns the last lines of the log, including an unterminated final line.
     pub(crate) fn tail(&self) -> Vec<String> {
-        let unfinished = (!self.unfinished.is_empty()).then(|| text(&self.unfinished));
-        self.tail.iter().cloned().chain(unfinished).collect()
+        let partial_line = (!self.partial_line.is_empty()).then(|| clean_line(&self.partial_line));
+        self.tail.iter().cloned().chain(partial_line).collect()
     }
 
-    pub(crate) fn truncated(&self) -> bool {
+    /// Returns true if some output was not written to the file.
+    pub(crate) fn is_truncated(&self) -> bool {
         self.truncated
     }
 
@@ -97,11 +105,13 @@ impl StderrLog {
         if self.truncated {
             return;
         }
-        let room = self.limit_bytes.saturating_sub(self.written_bytes);
-        let fits = bytes.len().min(usize::try_from(room).unwrap_or(usize::MAX));
-        let mut failed = self.file.write_all(&bytes[..fits]).is_err();
-        self.written_bytes += fits as u64;
-        if fits < bytes.len() {
+        let remaining = self.limit_bytes.saturating_sub(self.written_bytes);
+        let write_len = bytes
+            .len()
+            .min(usize::try_from(remaining).unwrap_or(usize::MAX));
+        let mut failed = self.file.write_all(&bytes[..write_len]).is_err();
+        self.written_bytes += write_len as u64;
+        if write_len < bytes.len() {
             let note = format!(
                 "\n[truncated: the log is limited to {} bytes]\n",
                 self.limit_bytes
@@ -116,12 +126,12 @@ impl StderrLog {
         if self.tail.len() == self.tail_lines {
             self.tail.pop_front();
         }
-        self.tail.push_back(text(&self.unfinished));
-        self.unfinished.clear();
+        self.tail.push_back(clean_line(&self.partial_line));
+        self.partial_line.clear();
     }
 }
 
-fn text(line: &[u8]) -> String {
+fn clean_line(line: &[u8]) -> String {
     let line = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line));
     results::quote::strip_ansi(&line)
 }
@@ -131,14 +141,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_is_bounded_and_the_tail_goes_on() {
+    fn tail_continues_after_file_is_truncated() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("n0.stderr.log");
         let mut log = StderrLog::open(&path, 10, 2).unwrap();
         log.append(b"first\nsec");
-        assert!(!log.truncated());
+        assert!(!log.is_truncated());
         log.append(b"ond\nthird\nfour");
-        assert!(log.truncated());
+        assert!(log.is_truncated());
         assert_eq!(log.tail(), ["second", "third", "four"]);
         let file = std::fs::read_to_string(&path).unwrap();
         assert!(file.starts_with("first\nseco\n[truncated"), "{file}");

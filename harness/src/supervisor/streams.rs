@@ -1,8 +1,8 @@
-//! Reads the output of a node, for a limited time after its exit.
+//! Reads a node's stdout and stderr, and drains them for a limited time after it exits.
 
-use super::event::{NodeEventKind, Reporter};
-use super::limits::Limits;
-use super::lines::{LineSplitter, Piece};
+use super::event::{EventSender, NodeEventKind};
+use super::limits::NodeLimits;
+use super::lines::{LineSplitter, OutputSegment};
 use super::lock;
 use super::stderr_log::StderrLog;
 use bytes::{Bytes, BytesMut};
@@ -15,28 +15,31 @@ use tokio::time::Instant;
 
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// Maximum size of a pipe's buffer for an unprivileged process. Output that is unread at the exit
-/// is no larger.
-const PIPE_BYTES: usize = 1024 * 1024;
+/// Maximum size of a pipe buffer for an unprivileged process. This bounds the output that can be
+/// unread when a process exits.
+const MAX_PIPE_BYTES: usize = 1024 * 1024;
 
-/// Reports the lines of stdout, and the incomplete last one.
+/// Reads stdout to its end and sends its lines as events, including an unterminated last line.
 pub(super) async fn pump_stdout(
     stdout: Option<ChildStdout>,
-    limits: &Limits,
-    reporter: &Reporter,
+    limits: &NodeLimits,
+    sender: &EventSender,
     exited: watch::Receiver<bool>,
 ) {
     let Some(mut stdout) = stdout else { return };
-    let mut splitter = LineSplitter::new(limits.line_bytes);
-    let mut reader = DrainReader::new(exited, limits.drain);
-    while reader.read(&mut stdout, splitter.room(CHUNK_BYTES)).await {
-        for piece in splitter.split() {
-            match piece {
-                Piece::Lines(block) => reporter.report_lines(block).await,
-                Piece::TooLong(prefix) => {
-                    let limit_bytes = limits.line_bytes;
-                    reporter
-                        .report(NodeEventKind::LineTooLong {
+    let mut splitter = LineSplitter::new(limits.max_line_bytes);
+    let mut reader = DrainReader::new(exited, limits.drain_timeout);
+    while reader
+        .read(&mut stdout, splitter.buffer_mut(CHUNK_BYTES))
+        .await
+    {
+        for segment in splitter.split() {
+            match segment {
+                OutputSegment::Lines(block) => sender.send_lines(block).await,
+                OutputSegment::TooLong(prefix) => {
+                    let limit_bytes = limits.max_line_bytes;
+                    sender
+                        .send(NodeEventKind::LineTooLong {
                             prefix,
                             limit_bytes,
                         })
@@ -44,25 +47,25 @@ pub(super) async fn pump_stdout(
                 }
             }
         }
-        if let Some(rest) = splitter.unterminated().map(Bytes::copy_from_slice) {
-            reporter.report(NodeEventKind::Unterminated(rest)).await;
+        if let Some(rest) = splitter.unterminated_object().map(Bytes::copy_from_slice) {
+            sender.send(NodeEventKind::Unterminated(rest)).await;
         }
     }
     if let Some(rest) = splitter.finish() {
-        reporter.report(NodeEventKind::PartialLine(rest)).await;
+        sender.send(NodeEventKind::PartialLine(rest)).await;
     }
 }
 
-/// Writes stderr to its log.
+/// Copies stderr to `log` until the stream ends.
 pub(super) async fn pump_stderr(
     stderr: Option<ChildStderr>,
-    limits: &Limits,
+    limits: &NodeLimits,
     log: &Mutex<StderrLog>,
     exited: watch::Receiver<bool>,
 ) {
     let Some(mut stderr) = stderr else { return };
     let mut chunk = BytesMut::new();
-    let mut reader = DrainReader::new(exited, limits.drain);
+    let mut reader = DrainReader::new(exited, limits.drain_timeout);
     loop {
         chunk.reserve(CHUNK_BYTES);
         if !reader.read(&mut stderr, &mut chunk).await {
@@ -75,27 +78,27 @@ pub(super) async fn pump_stderr(
     }
 }
 
-/// Reads a stream to its end. If another process holds it open after the exit, reading stops when
-/// all output written before the exit has been read.
+/// Reads a stream until EOF. If a descendant keeps the stream open after the process exits, reading
+/// stops at a timeout or after `MAX_PIPE_BYTES`.
 struct DrainReader {
     exited: watch::Receiver<bool>,
-    drain: Duration,
+    timeout: Duration,
     /// Set when the exit is seen.
     deadline: Option<Instant>,
-    left_bytes: usize,
+    remaining_bytes: usize,
 }
 
 impl DrainReader {
-    fn new(exited: watch::Receiver<bool>, drain: Duration) -> Self {
+    fn new(exited: watch::Receiver<bool>, timeout: Duration) -> Self {
         Self {
             exited,
-            drain,
+            timeout,
             deadline: None,
-            left_bytes: PIPE_BYTES,
+            remaining_bytes: MAX_PIPE_BYTES,
         }
     }
 
-    /// Reads some bytes; false at the end.
+    /// Appends the next available bytes to `into`. Returns false when reading is finished.
     async fn read(&mut self, stream: &mut (impl AsyncRead + Unpin), into: &mut BytesMut) -> bool {
         if self.deadline.is_none() {
             tokio::select! {
@@ -106,19 +109,19 @@ impl DrainReader {
         }
         #[expect(
             clippy::disallowed_methods,
-            reason = "a pipe that stays open has no other end"
+            reason = "only a timeout can stop the read if a descendant keeps the pipe open"
         )]
         let deadline = *self
             .deadline
-            .get_or_insert_with(|| Instant::now() + self.drain);
-        if self.left_bytes == 0 {
+            .get_or_insert_with(|| Instant::now() + self.timeout);
+        if self.remaining_bytes == 0 {
             return false;
         }
         tokio::select! {
             biased;
             read = stream.read_buf(into) => {
                 let bytes = read.unwrap_or(0);
-                self.left_bytes = self.left_bytes.saturating_sub(bytes);
+                self.remaining_bytes = self.remaining_bytes.saturating_sub(bytes);
                 bytes > 0
             }
             () = tokio::time::sleep_until(deadline) => false,

@@ -1,4 +1,4 @@
-//! Processes on Linux: `/proc` and prctl.
+//! The Linux process backend, based on `/proc` and `prctl`.
 
 use std::fs;
 use std::time::Duration;
@@ -7,30 +7,31 @@ use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use super::Process;
+use super::ProcessInfo;
 
-/// Whether there are `/proc`, subreapers and a signal at the death of a parent.
+/// Whether the Linux backend is in use, which provides `/proc`, subreapers and parent-death
+/// signals.
 pub const IS_LINUX: bool = true;
 
-/// A clock tick of `/proc`, on every Linux.
+/// The duration of a clock tick in `/proc`, where `USER_HZ` is 100.
 const TICK_MS: u64 = 10;
 
-impl Process {
-    /// Reads `/proc/PID/stat`.
+impl ProcessInfo {
+    /// Reads `/proc/PID/stat`. Returns `None` if the process does not exist.
     pub(crate) fn read(pid: Pid) -> Option<Self> {
         parse_stat(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
     }
 
-    /// Reads all of `/proc`. (`/proc/PID/task/TID/children` would be less to read, but not every
-    /// kernel has it.)
+    /// Reads every process in `/proc`. Walking `/proc/PID/task/TID/children` would be cheaper, but
+    /// not every kernel provides it.
     pub(crate) fn read_all() -> Vec<Self> {
         let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
         let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
         pids.map(Pid::from_raw).filter_map(Self::read).collect()
     }
 
-    /// Whether the process was started with `mark` (`NAME=value`) in its environment.
-    pub(crate) fn has_mark(&self, mark: &str) -> bool {
+    /// Returns true if the process was started with `mark` (`NAME=value`) in its environment.
+    pub(crate) fn has_marker(&self, mark: &str) -> bool {
         fs::read(format!("/proc/{}/environ", self.pid)).is_ok_and(|environment| {
             environment
                 .split(|byte| *byte == 0)
@@ -39,35 +40,39 @@ impl Process {
     }
 }
 
-/// Makes orphaned descendants children of this process, so that they can be found and reaped.
-pub(crate) fn adopt_orphans() -> nix::Result<()> {
+/// Makes this process a child subreaper (`PR_SET_CHILD_SUBREAPER`), so that it can find and reap
+/// orphaned descendants.
+pub(crate) fn set_child_subreaper() -> nix::Result<()> {
     prctl::set_child_subreaper(true)
 }
 
-/// Has this process killed when the thread that spawned it ends. Async-signal-safe.
-pub(crate) fn die_with_parent() -> nix::Result<()> {
+/// Requests SIGKILL when the thread that spawned this process exits (`PR_SET_PDEATHSIG`).
+/// Async-signal-safe.
+pub(crate) fn kill_on_parent_death() -> nix::Result<()> {
     prctl::set_pdeathsig(Signal::SIGKILL)
 }
 
-/// Has this process get SIGTERM when its parent ends.
-pub(crate) fn terminate_with_parent() -> std::io::Result<()> {
+/// Requests SIGTERM when the parent of this process exits (`PR_SET_PDEATHSIG`).
+pub(crate) fn terminate_on_parent_death() -> std::io::Result<()> {
     Ok(prctl::set_pdeathsig(Signal::SIGTERM)?)
 }
 
-/// Keeps other processes of the user from the memory and the descriptors of this one.
-pub(crate) fn hide_memory() -> nix::Result<()> {
+/// Clears the dumpable flag (`PR_SET_DUMPABLE`), so that the user's other processes cannot access
+/// this process's memory or descriptors.
+pub(crate) fn set_non_dumpable() -> nix::Result<()> {
     prctl::set_dumpable(false)
 }
 
-/// The line is `pid (name) state parent group session ...`; the name may contain anything.
-fn parse_stat(line: &str) -> Option<Process> {
+/// Parses a `/proc/PID/stat` line: `pid (name) state parent group session ...`. The name can
+/// contain spaces and parentheses.
+fn parse_stat(line: &str) -> Option<ProcessInfo> {
     let (pid, rest) = line.split_once(" (")?;
     let (_name, rest) = rest.rsplit_once(") ")?;
     let fields: Vec<&str> = rest.split_ascii_whitespace().collect();
     let pid_field = |index: usize| fields.get(index)?.parse().ok().map(Pid::from_raw);
     let times = fields.get(11..15)?.iter();
     let ticks: u64 = times.filter_map(|field| field.parse::<u64>().ok()).sum();
-    Some(Process {
+    Some(ProcessInfo {
         pid: Pid::from_raw(pid.parse().ok()?),
         state: fields.first()?.chars().next()?,
         parent: pid_field(1)?,
@@ -84,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_with_spaces_and_brackets_does_not_confuse_the_reader() {
+    fn parses_name_with_spaces_and_parentheses() {
         let line = "12 (a ) (b) S 3 4 5 0 -1 4194304 101 0 0 0 7 1 2 3 20 0 1 0 135606 2998272 357";
         let process = parse_stat(line).unwrap();
         assert_eq!(process.pid, Pid::from_raw(12));

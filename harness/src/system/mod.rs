@@ -1,7 +1,9 @@
-//! Processes, as far as systems differ in them: `linux` has `/proc` and prctl, `portable` has `ps`.
+//! Platform-specific process operations. The `linux` backend uses `/proc` and `prctl`, and the
+//! `portable` backend uses `ps`.
 //!
-//! The feature `portable` selects the second on Linux too, so that it can be tested there. What
-//! only describes the machine or improves a hint reads `/proc` itself, and can do without it.
+//! The `portable` feature selects the portable backend on Linux too, so that it can be tested
+//! there. Code elsewhere that reads `/proc` only for diagnostics does so directly, and works
+//! without it.
 
 use std::time::Duration;
 
@@ -18,58 +20,62 @@ cfg_if::cfg_if! {
 }
 
 pub use chosen::IS_LINUX;
-pub(crate) use chosen::{adopt_orphans, die_with_parent, hide_memory, terminate_with_parent};
+pub(crate) use chosen::{
+    kill_on_parent_death, set_child_subreaper, set_non_dumpable, terminate_on_parent_death,
+};
 
 /// The environment variable that marks the processes of a node.
-pub(crate) const MARK: &str = "SPLITBRAIN_NODE";
+pub(crate) const MARKER_ENV_VAR: &str = "SPLITBRAIN_NODE";
 
-/// One process at one moment. Both systems give it `read`, `read_all` and `has_mark`.
+/// A snapshot of one process. Each backend implements `read`, `read_all` and `has_marker` for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Process {
+pub(crate) struct ProcessInfo {
     pub(crate) pid: Pid,
     pub(crate) parent: Pid,
     pub(crate) group: Pid,
     pub(crate) session: Pid,
-    /// `Z` is a zombie, `T` is stopped.
+    /// The state code as shown by `ps`, such as `Z` for a zombie or `T` for a stopped process.
     pub(crate) state: char,
-    /// Stands for the time of its start. With the process id it identifies a process uniquely.
+    /// An opaque value derived from the start time. Together with the pid, it identifies the
+    /// process uniquely.
     pub(crate) start: u64,
-    /// Processor time; on Linux with that of the children that were waited for.
+    /// CPU time used. On Linux this includes the time of reaped children.
     pub(crate) cpu: Duration,
-    /// A hash of its mark, where that is read with the rest.
+    /// A hash of the process's marker. Only the portable backend sets it.
     mark: Option<u64>,
 }
 
-impl Process {
-    /// Whether the process still exists, and its id was not reused.
-    pub(crate) fn is_current(&self) -> bool {
+impl ProcessInfo {
+    /// Returns true if the process still exists and its pid has not been reused.
+    pub(crate) fn still_exists(&self) -> bool {
         Self::read(self.pid).is_some_and(|process| process.start == self.start)
     }
 }
 
-/// Raises a low soft limit of open files, as far as the hard limit allows. Each node needs several
-/// descriptors in the harness, and programs inherit the limit.
+/// Raises the soft `RLIMIT_NOFILE` to at least 4096, or to the hard limit if that is lower. The
+/// harness needs several descriptors per node, and programs inherit the limit.
 pub(crate) fn raise_open_file_limit() {
     use nix::sys::resource::{Resource, getrlimit, setrlimit};
-    const OPEN_FILES: nix::libc::rlim_t = 4096;
+    const MIN_OPEN_FILES: nix::libc::rlim_t = 4096;
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
-        // If it stays too low, the run reports a failure of the machine.
+        // If the limit stays too low, the run reports a host failure later.
         let _ = setrlimit(
             Resource::RLIMIT_NOFILE,
-            soft.max(OPEN_FILES.min(hard)),
+            soft.max(MIN_OPEN_FILES.min(hard)),
             hard,
         );
     }
 }
 
-/// Whether this process ignores a signal.
+/// Returns true if this process's disposition for `signal` is `SIG_IGN`.
 #[expect(
     unsafe_code,
-    reason = "nix cannot ask for an action without setting one"
+    reason = "nix cannot query a signal action without setting one"
 )]
-pub(crate) fn ignores(signal: i32) -> bool {
+pub(crate) fn is_signal_ignored(signal: i32) -> bool {
     use nix::libc::{SIG_IGN, sigaction};
-    // SAFETY: zeros are a valid action, and without a new one the call only fills in the old one.
+    // SAFETY: An all-zero `sigaction` is valid. With a null new action, the call only writes the
+    // current action.
     unsafe {
         let mut action: sigaction = std::mem::zeroed();
         sigaction(signal, std::ptr::null(), &raw mut action) == 0 && action.sa_sigaction == SIG_IGN

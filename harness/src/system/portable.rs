@@ -1,8 +1,11 @@
-//! Processes on macOS and other systems, by `ps` with options that Linux has too.
+//! The process backend for macOS and other systems. It uses `ps`, with options that also work on
+//! Linux.
 //!
-//! Orphans go to init, which reaps them, so zombies are left out. Two things do not hold: nodes
-//! outlive a harness that is killed by SIGKILL until they read the end of their stdin, and the
-//! processor time of a process is forgotten when it ends.
+//! Init adopts and reaps orphans, so zombies are omitted from the results. This backend has two
+//! limitations:
+//!
+//! - If the harness is killed by SIGKILL, nodes keep running until they read EOF on stdin.
+//! - The CPU time of a process is no longer counted once it exits.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, BufRead, BufReader};
@@ -13,74 +16,79 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getpid, getppid, getsid};
 
-use super::{MARK, Process};
+use super::{MARKER_ENV_VAR, Process};
 
-/// Whether there are `/proc`, subreapers and a signal at the death of a parent.
+/// Whether the Linux backend is in use, which provides `/proc`, subreapers and parent-death
+/// signals.
 pub const IS_LINUX: bool = false;
 
-/// The last line is a full stop. macOS makes a pipe and marks it close-on-exec in two steps, so a
-/// node that is spawned in between keeps it open, and its end would never be read.
-const PS: &str = r#"ps "$@" -o pid= -o ppid= -o pgid= -o stat= -o time= -o lstart= -o command=
+/// A shell script that runs `ps` and then prints `.` as an end marker.
+///
+/// Waiting for EOF could hang. macOS creates a pipe and sets close-on-exec in two steps, so a node
+/// that is spawned in between keeps the pipe open.
+const PS_SCRIPT: &str = r#"ps "$@" -o pid= -o ppid= -o pgid= -o stat= -o time= -o lstart= -o command=
                     echo ."#;
 
-const PARENT_INTERVAL: Duration = Duration::from_millis(100);
+const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Process {
-    /// The process with this id, unless it has ended.
+    /// Reads the process with this pid. Returns `None` if it has exited.
     pub(crate) fn read(pid: Pid) -> Option<Self> {
         ps(&["eww", "-p", &pid.to_string()]).ok()?.pop()
     }
 
-    /// All processes of this user; none without `ps`.
+    /// Reads all processes of the current user. Returns an empty list if `ps` is unavailable.
     pub(crate) fn read_all() -> Vec<Self> {
         ps(&["xeww"]).unwrap_or_default()
     }
 
-    /// Whether the process was started with `mark` (`NAME=value`) in its environment. macOS may
-    /// hide the environment of its own programs.
-    pub(crate) fn has_mark(&self, mark: &str) -> bool {
+    /// Returns true if the process was started with `mark` (`NAME=value`) in its environment. macOS
+    /// may hide the environment of system programs.
+    pub(crate) fn has_marker(&self, mark: &str) -> bool {
         self.mark == Some(hash(mark))
     }
 }
 
-/// Init adopts them.
-pub(crate) fn adopt_orphans() -> nix::Result<()> {
+/// Does nothing. Without subreapers, init adopts orphans.
+pub(crate) fn set_child_subreaper() -> nix::Result<()> {
     Ok(())
 }
 
-/// Nothing can arrange that for a program of someone else.
-pub(crate) fn die_with_parent() -> nix::Result<()> {
+/// Does nothing, because there is no portable parent-death signal that survives `exec`.
+pub(crate) fn kill_on_parent_death() -> nix::Result<()> {
     Ok(())
 }
 
-/// Has this process get SIGTERM when its parent ends, from a thread that watches for that.
-pub(crate) fn terminate_with_parent() -> io::Result<()> {
+/// Spawns a thread that polls the parent pid, and sends SIGTERM to this process when the parent
+/// exits.
+pub(crate) fn terminate_on_parent_death() -> io::Result<()> {
     let parent = getppid();
     let watch = move || {
         while getppid() == parent {
-            #[expect(clippy::disallowed_methods, reason = "a new parent is no event")]
-            std::thread::sleep(PARENT_INTERVAL);
+            #[expect(clippy::disallowed_methods, reason = "the parent pid must be polled")]
+            std::thread::sleep(PARENT_POLL_INTERVAL);
         }
         kill(getpid(), Signal::SIGTERM)
     };
     std::thread::Builder::new().spawn(watch).map(drop)
 }
 
-/// It would help only with a sandbox.
-pub(crate) fn hide_memory() -> nix::Result<()> {
+/// Does nothing. The protection is only useful with a sandbox, which this backend lacks.
+pub(crate) fn set_non_dumpable() -> nix::Result<()> {
     Ok(())
 }
 
-/// Options without a dash are BSD's: `x` all of this user, `e` with environments, `ww` whole lines.
+/// Runs `ps` and parses its output. `selection` uses BSD options: `x` for all of the user's
+/// processes, `e` for environments and `ww` for untruncated lines.
 fn ps(selection: &[&str]) -> io::Result<Vec<Process>> {
     let mut shell = Command::new("/bin/sh")
-        .args(["-c", PS, "sh"])
+        .args(["-c", PS_SCRIPT, "sh"])
         .args(selection)
         .env("LC_ALL", "C")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
-        // Ctrl-C must not cut the list short.
+        // Use a separate process group, so that Ctrl-C cannot truncate the list.
         .process_group(0)
         .spawn()?;
     let output = shell.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
@@ -94,17 +102,18 @@ fn ps(selection: &[&str]) -> io::Result<Vec<Process>> {
     Ok(processes)
 }
 
-/// The columns of [`PS`]. The start has five words, and the environment follows the command.
+/// Parses one line of `ps` output. The start time consists of five words, and the environment
+/// follows the command.
 fn parse_line(line: &str) -> Option<Process> {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let ([pid, parent, group, state, time, start @ ..], rest) = words.split_first_chunk::<10>()?;
     let id = |word: &str| word.parse().ok().map(Pid::from_raw);
-    let mark = rest.iter().rfind(|word| word.starts_with(MARK));
+    let mark = rest.iter().rfind(|word| word.starts_with(MARKER_ENV_VAR));
     Some(Process {
         pid: id(pid)?,
         parent: id(parent)?,
         group: id(group)?,
-        // macOS has no column for it.
+        // `ps` on macOS has no column for the session id.
         session: getsid(id(pid)).unwrap_or(id(group)?),
         state: state.chars().next()?,
         start: hash(start),
@@ -113,7 +122,7 @@ fn parse_line(line: &str) -> Option<Process> {
     })
 }
 
-/// `MINUTES:SS.HH` on macOS, `[DAYS-]HH:MM:SS` on Linux.
+/// Parses a CPU time: `MINUTES:SS.HH` on macOS, or `[DAYS-]HH:MM:SS` on Linux.
 fn parse_time(text: &str) -> Option<Duration> {
     let parts = text.rsplit([':', '-']).zip([1.0, 60.0, 3600.0, 86_400.0]);
     let seconds = parts.map(|(part, unit_s)| Some(part.parse::<f64>().ok()? * unit_s));
@@ -131,17 +140,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_of_macos_and_of_linux_are_read() {
+    fn parses_macos_and_linux_output() {
         let read = |columns: &str, second: u8| {
             let start = format!("Sat Dec  5 09:01:{second} 2026    ");
-            parse_line(&format!("{columns} {start} ./a b A=1 {MARK}=7.0/n1 B=2")).unwrap()
+            parse_line(&format!(
+                "{columns} {start} ./a b A=1 {MARKER_ENV_VAR}=7.0/n1 B=2"
+            ))
+            .unwrap()
         };
         let mac = read("  12     3     4 Ss+  123:04.50", 10);
         let ids = [mac.pid, mac.parent, mac.group];
         assert_eq!((ids.map(Pid::as_raw), mac.state), ([12, 3, 4], 'S'));
         assert_eq!(mac.cpu, Duration::from_millis(7_384_500));
-        assert!(mac.has_mark(&format!("{MARK}=7.0/n1")));
-        assert!(!mac.has_mark(&format!("{MARK}=7.0/n10")));
+        assert!(mac.has_marker(&format!("{MARKER_ENV_VAR}=7.0/n1")));
+        assert!(!mac.has_marker(&format!("{MARKER_ENV_VAR}=7.0/n10")));
         let linux = read("12 3 4 Tl 1-02:03:04", 11);
         assert_eq!((linux.state, linux.cpu.as_secs()), ('T', 93_784));
         assert_ne!(linux.start, mac.start);

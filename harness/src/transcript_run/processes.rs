@@ -1,4 +1,4 @@
-//! The processes of a case, and the lines between them.
+//! The processes of a transcript case, and the delivery of lines to them.
 
 use std::future::poll_fn;
 use std::io;
@@ -10,20 +10,23 @@ use results::run_dir::remove_tree;
 use tokio::sync::mpsc;
 use workloads::transcript::Case;
 
-use crate::supervisor::{Lifecycle, Limits, NodeEvent, NodeEventKind, Program, Supervisor};
+use crate::supervisor::{NodeEvent, NodeEventKind, NodeLimits, ProcessState, Program, Supervisor};
 
-/// One process for each node of a case, or a single one.
-pub(super) struct Processes(pub(super) Vec<Process>);
+/// The processes of a case: one per node, or a single process if the case lists no nodes.
+pub(super) struct CaseProcesses(pub(super) Vec<CaseProcess>);
 
-pub(super) struct Process {
+/// One process of a case, with its own supervisor and event channel.
+pub(super) struct CaseProcess {
     pub(super) supervisor: Supervisor,
     pub(super) events: mpsc::Receiver<NodeEvent>,
-    /// What other processes sent before its first line of input, which tells it its name.
-    early: Option<Vec<String>>,
+    /// Messages from other processes that are held until the first input line, which gives the
+    /// process its node id. `None` after that line.
+    held_messages: Option<Vec<String>>,
 }
 
-impl Processes {
-    /// Starts each in an empty directory below `dir`: it must not find the files of another.
+impl CaseProcesses {
+    /// Starts each process in its own empty directory under `dir`, so that it cannot see files from
+    /// another case.
     pub(super) fn start(
         case: &Case,
         program: &Program,
@@ -40,30 +43,30 @@ impl Processes {
             remove_tree(&dir.join(&name[0]))?;
             let (sender, events) = mpsc::channel(64);
             let peer = case.peers.get(&name[0]).map(|bin| Program::new(bin, &[]));
-            let limits = Limits {
-                cpu,
-                ..Limits::default()
+            let limits = NodeLimits {
+                max_cpu_time: cpu,
+                ..NodeLimits::default()
             };
             let mut supervisor =
                 Supervisor::new(peer.as_ref().unwrap_or(program), dir, name, limits, sender)?;
             supervisor.start(0);
-            Ok(Process {
+            Ok(CaseProcess {
                 supervisor,
                 events,
-                early: Some(Vec::new()),
+                held_messages: Some(Vec::new()),
             })
         });
         all.collect::<io::Result<_>>().map(Self)
     }
 
-    /// Whether one of them has exited, reported or not.
+    /// Returns true if any process has exited, even if the exit has not been reported yet.
     pub(super) fn has_exited(&self) -> bool {
         let mut lifecycles = self.0.iter().map(|process| process.supervisor.lifecycle(0));
-        lifecycles.any(|lifecycle| lifecycle == Some(Lifecycle::Exited))
+        lifecycles.any(|lifecycle| lifecycle == Some(ProcessState::Exited))
     }
 
-    /// The next event, with the number of its process.
-    pub(super) async fn next(&mut self) -> (usize, NodeEventKind) {
+    /// Waits for the next event from any process, and returns it with the index of that process.
+    pub(super) async fn next_event(&mut self) -> (usize, NodeEventKind) {
         poll_fn(|context| {
             for (number, process) in self.0.iter_mut().enumerate() {
                 if let Poll::Ready(Some(event)) = process.events.poll_recv(context) {
@@ -76,22 +79,22 @@ impl Processes {
     }
 }
 
-impl Process {
-    /// Sends a line of the input.
-    pub(super) fn input(&mut self, line: String) {
+impl CaseProcess {
+    /// Sends a line of the case's input, followed by any held messages.
+    pub(super) fn send_input(&mut self, line: String) {
         for line in [line]
             .into_iter()
-            .chain(self.early.take().unwrap_or_default())
+            .chain(self.held_messages.take().unwrap_or_default())
         {
             self.forward(&line);
         }
     }
 
-    /// Sends a line of another process.
+    /// Sends a message from another process, or holds it if no input line has been sent yet.
     pub(super) fn forward(&mut self, line: &str) {
-        match &mut self.early {
-            Some(early) => early.push(line.to_owned()),
-            // A program that has already exited cannot take it; its exit is reported.
+        match &mut self.held_messages {
+            Some(held) => held.push(line.to_owned()),
+            // Sending fails if the program has exited, and the exit is reported separately.
             None => _ = self.supervisor.send(0, line.as_bytes()),
         }
     }

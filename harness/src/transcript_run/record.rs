@@ -1,4 +1,4 @@
-//! The output of a program, within bounds.
+//! A size-limited buffer for a program's output.
 
 /// Maximum number of lines of output.
 const MAX_LINES: usize = 10_000;
@@ -7,7 +7,7 @@ const MAX_BYTES: usize = 32 * 1024 * 1024;
 
 /// The lines of stdout, and their order relative to the end of the input.
 #[derive(Debug, Default)]
-pub(super) struct Record {
+pub(super) struct OutputBuffer {
     pub(super) lines: Vec<String>,
     bytes: usize,
     full: bool,
@@ -15,8 +15,9 @@ pub(super) struct Record {
     lines_before_end: Option<usize>,
 }
 
-impl Record {
-    /// Keeps a line, with invalid UTF-8 replaced. Returns it unless the record is full.
+impl OutputBuffer {
+    /// Stores and returns a line, with invalid UTF-8 replaced. Returns `None` if the line does not
+    /// fit.
     pub(super) fn push(&mut self, line: &[u8]) -> Option<&str> {
         if self.lines.len() >= MAX_LINES || self.bytes + line.len() > MAX_BYTES {
             self.full = true;
@@ -27,17 +28,18 @@ impl Record {
         self.lines.last().map(String::as_str)
     }
 
+    /// Returns true if a line was rejected because a limit was reached.
     pub(super) fn is_full(&self) -> bool {
         self.full
     }
 
     /// Records the end of the program's input.
-    pub(super) fn input_ends(&mut self) {
+    pub(super) fn mark_input_closed(&mut self) {
         self.lines_before_end = Some(self.lines.len());
     }
 
-    /// Whether all output came after the end of the input.
-    pub(super) fn is_late(&self) -> bool {
+    /// Returns true if there is output and all of it arrived after the input was closed.
+    pub(super) fn is_all_after_eof(&self) -> bool {
         self.lines_before_end == Some(0) && !self.lines.is_empty()
     }
 }

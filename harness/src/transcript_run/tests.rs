@@ -1,14 +1,14 @@
-//! Real programs, correct and incorrect.
+//! Tests that run transcript cases against correct and incorrect programs.
 
 use super::*;
-use crate::supervisor::tests::script;
+use crate::supervisor::tests::write_script;
 
 const INPUT: &str = "{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1}}\n\
                      {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"read\",\"msg_id\":2}}\n";
 const OUTPUT: &str = "{\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}\n\
                       {\"dest\":\"c1\",\"body\":{\"type\":\"read_ok\",\"in_reply_to\":2,\"value\":5}}\n";
-/// Answers both requests correctly, each on arrival.
-const RIGHT: &str = r#"
+/// A script that responds correctly to each request as it arrives.
+const CORRECT_SCRIPT: &str = r#"
 read line; echo '{"dest":"c0","body":{"type":"init_ok","in_reply_to":1,"msg_id":0}}'
 read line; echo '{"dest":"c1","body":{"type":"read_ok","in_reply_to":2,"value":5}}'
 "#;
@@ -26,7 +26,7 @@ fn run(case: &Case, shell: &str) -> TranscriptRun {
 
 fn run_file(case: &Case, text: &str) -> TranscriptRun {
     let dir = tempfile::tempdir().unwrap();
-    let bin = script(dir.path(), "node.py", text);
+    let bin = write_script(dir.path(), "node.py", text);
     run_in(case, &bin, dir.path())
 }
 
@@ -51,24 +51,24 @@ fn run_in(case: &Case, bin: &Path, dir: &Path) -> TranscriptRun {
 }
 
 #[test]
-fn a_right_program_passes_and_exits() {
-    let run = run(&case(5000), RIGHT);
+fn correct_program_passes_and_exits() {
+    let run = run(&case(5000), CORRECT_SCRIPT);
     assert_eq!(run.result.verdict, Verdict::Valid);
-    assert_eq!(run.ending, Ending::Exited(ExitStatus::Code(0)));
+    assert_eq!(run.termination, Termination::Exited(ExitStatus::Code(0)));
     assert_eq!(run.result.note, "");
 }
 
 #[test]
-fn a_program_that_does_not_exit_is_stopped_and_not_blamed() {
-    let run = run(&case(5000), &format!("{RIGHT}\nexec sleep 1000"));
+fn program_that_does_not_exit_is_stopped_and_passes() {
+    let run = run(&case(5000), &format!("{CORRECT_SCRIPT}\nexec sleep 1000"));
     assert_eq!(run.result.verdict, Verdict::Valid);
-    assert_eq!(run.ending, Ending::Stopped);
+    assert_eq!(run.termination, Termination::Stopped);
     assert_eq!(run.result.note, "");
 }
 
 #[test]
-fn a_wrong_answer_is_shown() {
-    let run = run(&case(5000), &RIGHT.replace(":5}", ":3}"));
+fn reports_wrong_response() {
+    let run = run(&case(5000), &CORRECT_SCRIPT.replace(":5}", ":3}"));
     assert_eq!(run.result.verdict, Verdict::Invalid);
     assert_eq!(
         run.result.note,
@@ -77,9 +77,9 @@ fn a_wrong_answer_is_shown() {
 }
 
 #[test]
-fn answers_that_come_at_the_end_only_are_right_but_said() {
-    let late =
-        "cat > /dev/null\nset -- < /dev/null\n".to_owned() + &RIGHT.replace("read line; ", "");
+fn responses_after_eof_pass_with_warning() {
+    let late = "cat > /dev/null\nset -- < /dev/null\n".to_owned()
+        + &CORRECT_SCRIPT.replace("read line; ", "");
     let run = run(&case(1000), &late);
     assert_eq!(run.result.verdict, Verdict::Valid);
     assert!(
@@ -91,10 +91,10 @@ fn answers_that_come_at_the_end_only_are_right_but_said() {
 }
 
 #[test]
-fn silence_is_answered_with_how_to_flush() {
+fn silent_program_gets_flush_hint() {
     let run = run(&case(300), "exec sleep 1000");
     assert_eq!(run.result.verdict, Verdict::Invalid);
-    assert_eq!(run.ending, Ending::TimedOut);
+    assert_eq!(run.termination, Termination::TimedOut);
     assert_eq!(
         run.result.note,
         "the program wrote nothing to stdout; timed out after 300 ms; the output may be stuck in \
@@ -104,7 +104,7 @@ fn silence_is_answered_with_how_to_flush() {
 }
 
 #[test]
-fn an_error_at_the_start_is_quoted() {
+fn reports_startup_exception() {
     let shell = r#"echo '  File "node.py", line 3' >&2; echo 'NameError: x' >&2; exit 1"#;
     let run = run(&case(5000), shell);
     assert_eq!(run.result.verdict, Verdict::Invalid);
@@ -117,30 +117,36 @@ fn an_error_at_the_start_is_quoted() {
 }
 
 #[test]
-fn a_crash_after_all_answers_is_noted_and_only_decides_where_nothing_is_expected() {
-    let shell = format!("{RIGHT}\nexit 3");
-    let run_it = run(&case(5000), &shell);
-    assert_eq!(run_it.result.verdict, Verdict::Valid);
+fn late_crash_fails_only_if_no_output_is_expected() {
+    let shell = format!("{CORRECT_SCRIPT}\nexit 3");
+    let crashed = run(&case(5000), &shell);
+    assert_eq!(crashed.result.verdict, Verdict::Valid);
     assert!(
-        run_it
+        crashed
             .result
             .note
             .ends_with("the program exited with exit code 3 (stderr was empty)")
     );
-    let nothing = Case {
+    let no_output_case = Case {
         expected: Vec::new(),
         ..case(5000)
     };
-    assert_eq!(run(&nothing, &shell).result.verdict, Verdict::Invalid);
-    assert_eq!(run(&nothing, RIGHT).result.verdict, Verdict::Valid);
+    assert_eq!(
+        run(&no_output_case, &shell).result.verdict,
+        Verdict::Invalid
+    );
+    assert_eq!(
+        run(&no_output_case, CORRECT_SCRIPT).result.verdict,
+        Verdict::Valid
+    );
 }
 
 #[test]
-fn a_program_that_cannot_be_started_is_explained() {
+fn reports_start_failure() {
     let dir = tempfile::tempdir().unwrap();
     let run = run_in(&case(5000), &dir.path().join("nodes.py"), dir.path());
     assert_eq!(run.result.verdict, Verdict::Invalid);
-    assert!(matches!(run.ending, Ending::NotStarted(_)));
+    assert!(matches!(run.termination, Termination::StartFailed(_)));
     assert!(
         run.result.note.starts_with("could not be started: file "),
         "{}",
@@ -149,14 +155,14 @@ fn a_program_that_cannot_be_started_is_explained() {
 }
 
 #[test]
-fn a_flood_is_cut_off() {
+fn stops_at_output_limit() {
     let run = run(&case(20_000), "exec yes");
-    assert_eq!(run.ending, Ending::TooMuch);
+    assert_eq!(run.termination, Termination::OutputLimitExceeded);
     assert!(run.result.note.ends_with("wrote more than 10000 lines"));
 }
 
 #[test]
-fn half_a_line_and_broken_text_count_as_lines() {
+fn accepts_partial_line_and_invalid_utf8() {
     let case = Case::parse("x", "ready\n/^a.b$/").unwrap();
     let run = run(&case, r"printf 'ready\na\377b'");
     assert_eq!(run.result.verdict, Verdict::Valid, "{}", run.result.note);

@@ -1,11 +1,11 @@
-//! `splitbrain check` as people and scripts use it: what it says, and how it ends.
+//! End-to-end tests of the output and exit codes of `splitbrain check`.
 
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-/// Standard output and error, and the exit code.
+/// Runs `splitbrain check` with `history` on stdin, and returns its stdout, stderr and exit code.
 fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
     let mut child = Command::new(env!("CARGO_BIN_EXE_splitbrain"))
         .args(["check", "-"])
@@ -17,10 +17,12 @@ fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
         .spawn()
         .expect("the binary starts");
     let mut stdin = child.stdin.take().expect("a pipe");
-    stdin.write_all(history.as_bytes()).expect("it is read");
+    stdin
+        .write_all(history.as_bytes())
+        .expect("stdin is writable");
     drop(stdin);
-    let output = child.wait_with_output().expect("it ends");
-    let text = |bytes| String::from_utf8(bytes).expect("text");
+    let output = child.wait_with_output().expect("the process exits");
+    let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
     (
         text(output.stdout),
         text(output.stderr),
@@ -28,36 +30,36 @@ fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
     )
 }
 
-/// A line for the beginning and one for the end of each operation, one after the other.
+/// Builds a sequential history, with an invocation line and a completion line for each operation.
 fn history(ops: &[(&str, &str)]) -> String {
     let lines = ops.iter().map(|(f, value)| {
-        let asked = if *f == "read" { "null" } else { value };
+        let argument = if *f == "read" { "null" } else { value };
         format!(
-            "{{\"process\":0,\"type\":\"invoke\",\"f\":\"{f}\",\"value\":{asked}}}\n\
+            "{{\"process\":0,\"type\":\"invoke\",\"f\":\"{f}\",\"value\":{argument}}}\n\
              {{\"process\":0,\"type\":\"ok\",\"f\":\"{f}\",\"value\":{value}}}\n"
         )
     });
     lines.collect()
 }
 
-/// Without the last line, which says how long it took.
-fn told(report: &str) -> &str {
+/// Strips the last line of a report, which contains the elapsed time.
+fn strip_timing(report: &str) -> &str {
     let lines = report.trim_end().rsplit_once('\n');
-    lines.map_or(report, |(told, _)| told)
+    lines.map_or(report, |(body, _)| body)
 }
 
-/// In one line, as it was before it was made to fit a terminal.
-fn unwrapped(report: &str) -> String {
+/// Undoes line wrapping by joining all words with single spaces.
+fn unwrap_lines(report: &str) -> String {
     report.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-const BACK: &[(&str, &str)] = &[("write", "1"), ("write", "2"), ("read", "1")];
+const STALE_READ_OPS: &[(&str, &str)] = &[("write", "1"), ("write", "2"), ("read", "1")];
 
 #[test]
-fn a_violation_is_told_with_its_lines() {
-    let (report, _, exit) = check(&history(BACK), &["--model", "register"]);
+fn violation_is_reported_with_line_numbers() {
+    let (report, _, exit) = check(&history(STALE_READ_OPS), &["--model", "register"]);
     assert_eq!(exit, Some(1), "{report}");
-    insta::assert_snapshot!(told(&report), @r"
+    insta::assert_snapshot!(strip_timing(&report), @r"
     FAIL: Stale read: op 5 read 1, after op 3 had changed it to 2.
       Op 1 wrote 1 and completed before op 3 started, so 1 is older than 2.
       Op 3 completed before op 5 started.
@@ -77,9 +79,9 @@ fn a_violation_is_told_with_its_lines() {
     monotonic-writes and writes-follow-reads. Use `-v` to see all consistency
     levels.
     ");
-    let (report, _, _) = check(&history(BACK), &["--model", "register", "-v"]);
+    let (report, _, _) = check(&history(STALE_READ_OPS), &["--model", "register", "-v"]);
     let levels = &report[report.find("  consistency level  ").expect("levels")..];
-    insta::assert_snapshot!(told(levels), @r"
+    insta::assert_snapshot!(strip_timing(levels), @r"
       consistency level    result   details
       ──────────────────────────────────────────────────────────────────────────────
       linearizable         FAIL     Stale read: no ordering of 3 operations can
@@ -105,8 +107,8 @@ fn a_violation_is_told_with_its_lines() {
     ");
 }
 
-/// Adds that are all open, and a read that no sum of some of them explains.
-fn sums() -> String {
+/// Builds a history of concurrent adds, and a read that matches no subset sum of them.
+fn subset_sum_history() -> String {
     let number = |n: u32| 2 * 3_u64.pow(n);
     let event = |process: u32, kind: &str, f: &str, value: String| {
         format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n")
@@ -120,10 +122,13 @@ fn sums() -> String {
 }
 
 #[test]
-fn what_cannot_be_decided_tells_what_is_known_and_what_it_would_take() {
-    let (report, _, exit) = check(&sums(), &["--model", "counter", "--memory", "1"]);
+fn inconclusive_check_reports_progress_and_next_step() {
+    let (report, _, exit) = check(
+        &subset_sum_history(),
+        &["--model", "counter", "--memory", "1"],
+    );
     assert_eq!(exit, Some(3), "{report}");
-    insta::assert_snapshot!(told(&report), @r"
+    insta::assert_snapshot!(strip_timing(&report), @r"
     UNKNOWN: No violation was found, but the check did not finish.
 
     Inconclusive: the memory limit was reached (--memory). The history is consistent
@@ -131,23 +136,23 @@ fn what_cannot_be_decided_tells_what_is_known_and_what_it_would_take() {
     search stalled at a point with 16 pending operations, each of which can double
     the work. The required limit cannot be estimated. Try --memory 1024.
     ");
-    let (report, _, exit) = check(&sums(), &["--model", "counter"]);
+    let (report, _, exit) = check(&subset_sum_history(), &["--model", "counter"]);
     assert_eq!(exit, Some(1), "{report}");
 }
 
 #[test]
-fn a_budget_that_is_called_enough_is_enough() {
-    // Values come again and again, so that no rule decides it; two processes take turns or not.
+fn suggested_memory_limit_is_sufficient() {
+    // Values repeat, so no fast path applies. The two processes either alternate or overlap.
     for (count, overlap) in [(40_000, 0), (100_000, 0), (60_000, 1)] {
         let event = |n: usize, kind: &str| {
             let (process, value) = (n % 2, n / 2 % 3);
-            let (f, asked) = if n % 4 < 2 {
+            let (f, argument) = if n % 4 < 2 {
                 ("write", value.to_string())
             } else {
                 ("write", "7".to_owned())
             };
             format!(
-                "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{asked}}}\n"
+                "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{argument}}}\n"
             )
         };
         let mut text = String::new();
@@ -167,17 +172,17 @@ fn a_budget_that_is_called_enough_is_enough() {
         let (report, _, exit) = run("1");
         assert_eq!(exit, Some(3), "{report}");
         let report = report.replace('\n', " ");
-        let named = report
+        let suggested = report
             .split_once("--memory ")
             .and_then(|(_, rest)| rest.split_once(" should be enough"));
-        let named = named.unwrap_or_else(|| panic!("{report}")).0;
-        let (report, _, exit) = run(named);
-        assert_eq!(exit, Some(0), "{named}: {report}");
+        let suggested = suggested.unwrap_or_else(|| panic!("{report}")).0;
+        let (report, _, exit) = run(suggested);
+        assert_eq!(exit, Some(0), "{suggested}: {report}");
     }
 }
 
 #[test]
-fn a_pipe_that_does_not_end_is_judged_while_it_comes() {
+fn checks_open_pipe_incrementally() {
     let mut child = Command::new(env!("CARGO_BIN_EXE_splitbrain"))
         .args(["check", "-", "--model", "register", "--stop-on-violation"])
         .env("COLUMNS", "80")
@@ -187,13 +192,13 @@ fn a_pipe_that_does_not_end_is_judged_while_it_comes() {
         .expect("the binary starts");
     let mut stdin = child.stdin.take().expect("a pipe");
     let many: Vec<(&str, &str)> = [("write", "1"), ("read", "1")].repeat(100);
-    let text = history(&many) + &history(BACK) + "{\"process\":0,";
-    stdin.write_all(text.as_bytes()).expect("it is read");
-    // The pipe stays open until the command has ended.
+    let text = history(&many) + &history(STALE_READ_OPS) + "{\"process\":0,";
+    stdin.write_all(text.as_bytes()).expect("stdin is writable");
+    // Keep stdin open until the command has exited.
     let mut report = String::new();
     let mut stdout = child.stdout.take().expect("a pipe");
     stdout.read_to_string(&mut report).expect("text");
-    let exit = child.wait().expect("it ends").code();
+    let exit = child.wait().expect("the process exits").code();
     drop(stdin);
     assert_eq!(exit, Some(1), "{report}");
     assert!(
@@ -201,60 +206,66 @@ fn a_pipe_that_does_not_end_is_judged_while_it_comes() {
         "{report}"
     );
     let stopped = "The history is not linearizable. Checking stopped at the first violation";
-    assert!(unwrapped(&report).contains(stopped), "{report}");
+    assert!(unwrap_lines(&report).contains(stopped), "{report}");
 }
 
 #[test]
-fn without_a_violation_all_is_told_at_the_end() {
+fn stop_on_violation_reports_verdict_at_eof() {
     let flags = ["--model", "register", "--stop-on-violation"];
-    let (report, _, exit) = check(&history(&BACK[..2]), &flags);
+    let (report, _, exit) = check(&history(&STALE_READ_OPS[..2]), &flags);
     assert_eq!(exit, Some(0), "{report}");
     assert!(report.starts_with("PASS: The history is linearizable.\n"));
-    let (report, _, exit) = check(&history(BACK), &flags);
+    let (report, _, exit) = check(&history(STALE_READ_OPS), &flags);
     assert_eq!(exit, Some(1), "{report}");
 }
 
 #[test]
-fn pages_and_orders_are_written_beside() {
+fn writes_html_report_and_order_file() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = |name: &str| dir.path().join(name).display().to_string();
     let (page, order) = (file("page.html"), file("order.jsonl"));
     let flags = ["--model", "register", "--html", &page, "--order", &order];
-    let (report, _, exit) = check(&history(&BACK[..2]), &flags);
+    let (report, _, exit) = check(&history(&STALE_READ_OPS[..2]), &flags);
     assert_eq!(exit, Some(0), "{report}");
-    let read = |file: &str| std::fs::read_to_string(file).expect("it was written");
+    let read = |file: &str| std::fs::read_to_string(file).expect("the file exists");
     assert_eq!(read(&order), "{\"key\":null,\"lines\":[1,3]}\n");
     assert!(read(&page).contains("The history is linearizable."));
-    let (_, _, exit) = check(&history(BACK), &flags);
+    let (_, _, exit) = check(&history(STALE_READ_OPS), &flags);
     assert_eq!(exit, Some(1));
     assert_eq!(read(&order), "");
     assert!(read(&page).contains("<svg"));
-    let (_, said, exit) = check(&history(BACK), &["--model", "register", "--html", "/"]);
-    assert_eq!(exit, Some(73), "{said}");
+    let (_, stderr, exit) = check(
+        &history(STALE_READ_OPS),
+        &["--model", "register", "--html", "/"],
+    );
+    assert_eq!(exit, Some(73), "{stderr}");
 }
 
 #[test]
-fn long_values_make_no_long_pages() {
+fn long_values_are_truncated_in_reports() {
     let dir = tempfile::tempdir().expect("a directory");
     let page = dir.path().join("page.html").display().to_string();
     let [old, new] = ["a", "b"].map(|letter| format!("\"{}\"", letter.repeat(30_000)));
-    let back = [("write", &*old), ("write", &*new), ("read", &*old)];
-    let (report, _, exit) = check(&history(&back), &["--model", "register", "--html", &page]);
+    let stale_read_ops = [("write", &*old), ("write", &*new), ("read", &*old)];
+    let (report, _, exit) = check(
+        &history(&stale_read_ops),
+        &["--model", "register", "--html", &page],
+    );
     assert_eq!(exit, Some(1), "{report}");
     assert!(report.len() < 5_000, "{report}");
-    let told = "op 5 read \"aaaaaaaaaaaaaaaaaaaaaaa...aaaaaaa\" (30002 characters)";
-    assert!(unwrapped(&report).contains(told), "{report}");
-    let length = std::fs::metadata(&page).expect("it was written").len();
-    // The page has about 52,000 bytes; one value in full would add 30,000.
+    let expected = "op 5 read \"aaaaaaaaaaaaaaaaaaaaaaa...aaaaaaa\" (30002 characters)";
+    assert!(unwrap_lines(&report).contains(expected), "{report}");
+    let length = std::fs::metadata(&page).expect("the report exists").len();
+    // The HTML report is about 52,000 bytes. One untruncated value would add 30,000.
     assert!(length < 70_000, "{length}");
 }
 
 #[test]
-fn a_linearizable_history_is_valid() {
+fn linearizable_history_passes() {
     let ops = [("write", "1"), ("cas", "[1,2]"), ("read", "2")];
     let (report, _, exit) = check(&history(&ops), &["--model", "cas-register"]);
     assert_eq!(exit, Some(0), "{report}");
-    insta::assert_snapshot!(told(&report), @r"
+    insta::assert_snapshot!(strip_timing(&report), @r"
     PASS: The history is linearizable.
 
     No operations were concurrent, so this history is unlikely to reveal bugs.
@@ -262,25 +273,26 @@ fn a_linearizable_history_is_valid() {
 }
 
 #[test]
-fn it_is_told_which_element_is_meant() {
-    let again = &[("add", "7"), ("remove", "7"), ("contains", "7")];
-    // What was asked stands in the first line of each operation, and what was answered in the last.
-    let history = history(again).trim_end().to_owned();
+fn set_violation_names_element() {
+    let ops = &[("add", "7"), ("remove", "7"), ("contains", "7")];
+    // The invocation holds the argument and the completion holds the result, so patch the last
+    // line.
+    let history = history(ops).trim_end().to_owned();
     let (before, last) = history.rsplit_once('\n').expect("lines");
     let history = format!("{before}\n{}\n", last.replace("7}", "true}"));
     let (report, _, exit) = check(&history, &["--model", "set"]);
     assert_eq!(exit, Some(1), "{report}");
-    let told =
+    let expected =
         "FAIL: Read after removal (element 7): op 5 found the element after op 3 had removed it.";
-    assert!(unwrapped(&report).starts_with(told), "{report}");
-    assert!(unwrapped(&report).contains("element 7"), "{report}");
+    assert!(unwrap_lines(&report).starts_with(expected), "{report}");
+    assert!(unwrap_lines(&report).contains("element 7"), "{report}");
 }
 
 #[test]
-fn keys_are_judged_by_themselves() {
-    let of_key =
+fn keys_are_checked_independently() {
+    let keyed_history =
         |key: &str, ops| history(ops).replace("\"f\"", &format!("\"key\":\"{key}\",\"f\""));
-    let both = of_key("x", &[("write", "1")]) + &of_key("y", BACK);
+    let both = keyed_history("x", &[("write", "1")]) + &keyed_history("y", STALE_READ_OPS);
     let (json, _, exit) = check(&both, &["--model", "kv", "--format", "json"]);
     let document: Value = serde_json::from_str(&json).expect("JSON");
     assert_eq!(exit, Some(1));
@@ -292,16 +304,17 @@ fn keys_are_judged_by_themselves() {
 }
 
 #[test]
-fn weaker_levels_are_told_where_the_strongest_does_not_hold() {
-    // One session reads what another one has overwritten for good.
+fn reports_weaker_levels_when_not_linearizable() {
+    // One client reads a value after another client's overwrite of it has completed.
     let event = |process: u8, kind: &str, f: &str, value: &str, time: u64| {
         format!(
             "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value},\"time\":{time}}}\n"
         )
     };
     let op = |process, f, value, time| {
-        let asked = if f == "read" { "null" } else { value };
-        event(process, "invoke", f, asked, time) + &event(process, "ok", f, value, time + 1_000_000)
+        let argument = if f == "read" { "null" } else { value };
+        event(process, "invoke", f, argument, time)
+            + &event(process, "ok", f, value, time + 1_000_000)
     };
     let stale = op(0, "write", "1", 0)
         + &op(0, "write", "2", 2_000_000)
@@ -310,7 +323,7 @@ fn weaker_levels_are_told_where_the_strongest_does_not_hold() {
     let (report, _, exit) = check(&stale, &["--model", "register", "-v"]);
     assert_eq!(exit, Some(1), "{report}");
     let levels = report.split_once("The strongest").expect("levels").1;
-    insta::assert_snapshot!(told(levels), @r"
+    insta::assert_snapshot!(strip_timing(levels), @r"
      consistency level that holds is
     sequential: all clients see operations in the same order, but reads may be
     stale.
@@ -354,27 +367,27 @@ fn weaker_levels_are_told_where_the_strongest_does_not_hold() {
     let (report, _, exit) = check(&twice, &["--model", "register", "--level", "causal"]);
     assert_eq!(exit, Some(3), "{report}");
     assert!(
-        unwrapped(&report).contains("1 was written more than once"),
+        unwrap_lines(&report).contains("1 was written more than once"),
         "{report}"
     );
-    let (_, said, exit) = check("", &["--model", "stack", "--level", "causal"]);
-    assert_ne!(exit, Some(0), "{said}");
+    let (_, stderr, exit) = check("", &["--model", "stack", "--level", "causal"]);
+    assert_ne!(exit, Some(0), "{stderr}");
 }
 
 #[test]
-fn jepsen_writes_edn_and_keys_into_values() {
-    let op = |process: u8, f: &str, asked: &str, answered: &str| {
+fn reads_jepsen_edn_with_independent_keys() {
+    let op = |process: u8, f: &str, argument: &str, result: &str| {
         format!(
-            "{{:process {process}, :type :invoke, :f :{f}, :value {asked}}}\n\
-             {{:process {process}, :type :ok, :f :{f}, :value {answered}}}\n"
+            "{{:process {process}, :type :invoke, :f :{f}, :value {argument}}}\n\
+             {{:process {process}, :type :ok, :f :{f}, :value {result}}}\n"
         )
     };
-    let fits = op(0, "write", "[:x 1]", "[:x 1]") + &op(1, "read", "[:x nil]", "[:x 1]");
+    let valid = op(0, "write", "[:x 1]", "[:x 1]") + &op(1, "read", "[:x nil]", "[:x 1]");
     let flags = ["--model", "cas-register", "--independent"];
-    let (report, _, exit) = check(&fits, &flags);
+    let (report, _, exit) = check(&valid, &flags);
     assert_eq!(exit, Some(0), "{report}");
     let (report, _, exit) = check(
-        &(fits.clone() + &op(1, "read", "[:y nil]", "[:y 1]")),
+        &(valid.clone() + &op(1, "read", "[:y nil]", "[:y 1]")),
         &flags,
     );
     assert_eq!(exit, Some(1), "{report}");
@@ -382,25 +395,25 @@ fn jepsen_writes_edn_and_keys_into_values() {
         report.contains("1 of 2 registers is not linearizable"),
         "{report}"
     );
-    let (report, _, exit) = check(&(fits + &op(1, "read", "nil", "1")), &flags);
+    let (report, _, exit) = check(&(valid + &op(1, "read", "nil", "1")), &flags);
     assert_eq!(exit, Some(65), "{report}");
     assert!(
-        unwrapped(&report).contains("line 5: with --independent, each value must be"),
+        unwrap_lines(&report).contains("line 5: with --independent, each value must be"),
         "{report}"
     );
 }
 
 #[test]
-fn what_stands_before_a_mistake_is_judged() {
-    let broken = history(BACK) + "nonsense";
+fn checks_prefix_before_parse_error() {
+    let broken = history(STALE_READ_OPS) + "nonsense";
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(1), "{report}");
-    let mistake = "Only part of the file was checked: line 7, column 2: Invalid JSON";
-    assert!(unwrapped(&report).contains(mistake), "{report}");
-    let broken = history(&BACK[..2]) + "nonsense";
+    let expected = "Only part of the file was checked: line 7, column 2: Invalid JSON";
+    assert!(unwrap_lines(&report).contains(expected), "{report}");
+    let broken = history(&STALE_READ_OPS[..2]) + "nonsense";
     let (report, _, exit) = check(&broken, &["--model", "register"]);
     assert_eq!(exit, Some(65), "{report}");
-    insta::assert_snapshot!(told(&report), @r"
+    insta::assert_snapshot!(strip_timing(&report), @r"
     UNKNOWN: line 5, column 2: Invalid JSON: expected ident. Each line must contain
     one JSON object. Input: `nonsense`.
 
@@ -409,81 +422,81 @@ fn what_stands_before_a_mistake_is_judged() {
 }
 
 #[test]
-fn what_cannot_be_judged_is_bad_data_and_says_where() {
-    let (_, said, exit) = check(&history(&[("get", "1")]), &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{said}");
+fn uncheckable_input_is_data_error_with_location() {
+    let (_, stderr, exit) = check(&history(&[("get", "1")]), &["--model", "register"]);
+    assert_eq!(exit, Some(65), "{stderr}");
     assert!(
-        said.contains("line 1: unknown register function `get`"),
-        "{said}"
+        stderr.contains("line 1: unknown register function `get`"),
+        "{stderr}"
     );
-    let (_, said, exit) = check(&history(&[("cas", "[1,2]")]), &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{said}");
+    let (_, stderr, exit) = check(&history(&[("cas", "[1,2]")]), &["--model", "register"]);
+    assert_eq!(exit, Some(65), "{stderr}");
     assert!(
-        unwrapped(&said).contains("Use `--model cas-register`"),
-        "{said}"
+        unwrap_lines(&stderr).contains("Use `--model cas-register`"),
+        "{stderr}"
     );
-    let (_, said, exit) = check("", &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{said}");
-    assert!(said.contains("contains no operations"), "{said}");
+    let (_, stderr, exit) = check("", &["--model", "register"]);
+    assert_eq!(exit, Some(65), "{stderr}");
+    assert!(stderr.contains("contains no operations"), "{stderr}");
 }
 
 #[test]
-fn a_history_in_which_nothing_ended_is_unknown() {
-    let open = r#"{"process":0,"type":"invoke","f":"read","value":null}"#;
-    let (report, _, exit) = check(open, &["--model", "register"]);
+fn history_without_completions_is_unknown() {
+    let pending = r#"{"process":0,"type":"invoke","f":"read","value":null}"#;
+    let (report, _, exit) = check(pending, &["--model", "register"]);
     assert_eq!(exit, Some(3), "{report}");
     assert!(report.contains("no operation succeeded"), "{report}");
 }
 
 #[test]
-fn a_model_that_does_not_exist_is_a_usage_error() {
-    let (_, said, exit) = check("", &["--model", "regster"]);
-    assert_eq!(exit, Some(2), "{said}");
-    assert!(said.contains("'register'"), "{said}");
+fn unknown_model_is_usage_error() {
+    let (_, stderr, exit) = check("", &["--model", "regster"]);
+    assert_eq!(exit, Some(2), "{stderr}");
+    assert!(stderr.contains("'register'"), "{stderr}");
 }
 
 #[test]
-fn half_a_character_is_a_value_like_others() {
-    // JavaScript writes a text so that it cut inside an emoji.
+fn lone_surrogates_are_ordinary_values() {
+    // JavaScript writes a lone surrogate when a string is cut in the middle of an emoji.
     let [half, other] = [r#""\ud83d""#, r#""\ud83e""#];
-    let right = history(&[("enqueue", half), ("dequeue", half)]);
-    let (report, _, exit) = check(&right, &["--model", "queue"]);
+    let valid = history(&[("enqueue", half), ("dequeue", half)]);
+    let (report, _, exit) = check(&valid, &["--model", "queue"]);
     assert_eq!(exit, Some(0), "{report}");
-    let wrong = history(&[("write", half), ("read", other)]);
-    let (report, _, exit) = check(&wrong, &["--model", "register"]);
+    let invalid = history(&[("write", half), ("read", other)]);
+    let (report, _, exit) = check(&invalid, &["--model", "register"]);
     assert_eq!(exit, Some(1), "{report}");
     assert!(report.contains(r#"read "\ud83e""#), "{report}");
     let deep = format!("{}{}", "[".repeat(200), "]".repeat(200));
-    let (_, said, exit) = check(&history(&[("write", &deep)]), &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{said}");
+    let (_, stderr, exit) = check(&history(&[("write", &deep)]), &["--model", "register"]);
+    assert_eq!(exit, Some(65), "{stderr}");
     assert!(
-        said.contains("line 1: Arrays and objects are nested"),
-        "{said}"
+        stderr.contains("line 1: Arrays and objects are nested"),
+        "{stderr}"
     );
 }
 
 #[test]
-fn what_was_proved_before_an_operation_that_is_refused_stays_proved() {
+fn violation_before_unsupported_operation_is_reported() {
     let twice = history(&[("enqueue", "1"), ("dequeue", "1"), ("dequeue", "1")]);
     let drain = |kind: &str| {
         format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"drain\",\"value\":null}}\n")
     };
-    let refused = drain("invoke") + &drain("info");
+    let unsupported = drain("invoke") + &drain("info");
     for flags in [
         &["--model", "queue"][..],
         &["--model", "queue", "--stop-on-violation"],
     ] {
-        let (report, _, exit) = check(&(twice.clone() + &refused), flags);
+        let (report, _, exit) = check(&(twice.clone() + &unsupported), flags);
         assert_eq!(exit, Some(1), "{report}");
         assert!(
             report.starts_with("FAIL: Duplicate removal: op 3 dequeued 1 and op 5 dequeued 1"),
             "{report}"
         );
     }
-    let right = history(&[("enqueue", "1"), ("dequeue", "1")]);
-    let (report, _, exit) = check(&(right + &refused), &["--model", "queue"]);
+    let valid = history(&[("enqueue", "1"), ("dequeue", "1")]);
+    let (report, _, exit) = check(&(valid + &unsupported), &["--model", "queue"]);
     assert_eq!(exit, Some(65), "{report}");
-    insta::assert_snapshot!(told(&report), @r"
+    insta::assert_snapshot!(strip_timing(&report), @r"
     UNKNOWN: line 5: cannot check an indeterminate drain, because it may have
     removed any number of values. Remove values one at a time instead
 
@@ -492,11 +505,11 @@ fn what_was_proved_before_an_operation_that_is_refused_stays_proved() {
 }
 
 #[test]
-fn transactions_are_not_there_yet() {
-    let (_, said, exit) = check(&history(&[("txn", "[]")]), &["--model", "kv"]);
-    assert_eq!(exit, Some(65), "{said}");
+fn rejects_transactions() {
+    let (_, stderr, exit) = check(&history(&[("txn", "[]")]), &["--model", "kv"]);
+    assert_eq!(exit, Some(65), "{stderr}");
     assert!(
-        said.contains("line 1: this model does not support transactions"),
-        "{said}"
+        stderr.contains("line 1: this model does not support transactions"),
+        "{stderr}"
     );
 }

@@ -1,5 +1,5 @@
-//! The suite `quorum-kv-http`, as `grade --bin` runs it: the reference passes every item, and each
-//! bug of the zoo is caught by the items that are said to catch it.
+//! Tests of the `quorum-kv-http` suite through `grade --bin`. The reference node passes every item,
+//! and each injected bug is caught by the items listed for it.
 
 use std::path::Path;
 use std::process::Command;
@@ -10,11 +10,11 @@ use workloads::suite::{ItemKind, built_in};
 
 use crate::scene::BINARY;
 
-/// In real time a busy machine can let a bug escape once.
-const RUNS: u64 = 4;
+/// Number of attempts to catch a bug. Real-time runs on a busy machine can occasionally miss it.
+const MAX_ATTEMPTS: u64 = 4;
 
-/// The suite with these items only, in a file of its own.
-fn suite(place: &Path, items: &[&str]) -> std::path::PathBuf {
+/// Writes a copy of the suite that has only these items, and returns its path.
+fn write_suite(dir: &Path, items: &[&str]) -> std::path::PathBuf {
     let text = built_in("quorum-kv-http").expect("a suite").text;
     let mut parts = text.split("[[item]]\n");
     let head = parts.next().expect("a head");
@@ -24,21 +24,21 @@ fn suite(place: &Path, items: &[&str]) -> std::path::PathBuf {
     };
     let wanted: Vec<&str> = parts.filter(is_wanted).collect();
     assert_eq!(wanted.len(), items.len(), "{items:?}");
-    let file = place.join("suite.toml");
+    let file = dir.join("suite.toml");
     let text = format!("{head}[[item]]\n{}", wanted.join("[[item]]\n"));
     std::fs::write(&file, text).expect("written");
     file
 }
 
-/// The rows of a grading with replicas that have this bug.
+/// Grades the reference replica, optionally with a bug, and returns the item results.
 fn grade(suite: &Path, seed: u64, bug: Option<&str>) -> Vec<Value> {
-    let place = tempfile::tempdir().expect("a directory");
+    let dir = tempfile::tempdir().expect("a directory");
     let mut command = Command::new(BINARY);
     command.args(["grade", "--quiet", "--format", "json", "--bin", BINARY]);
     command
         .args(["--seed", &seed.to_string()])
         .arg("--out")
-        .arg(place.path());
+        .arg(dir.path());
     command.arg(suite).args(["--", "node", "quorum-kv"]);
     if let Some(bug) = bug {
         command.args(["--bug", bug]);
@@ -49,8 +49,8 @@ fn grade(suite: &Path, seed: u64, bug: Option<&str>) -> Vec<Value> {
     document["items"].as_array().expect("items").clone()
 }
 
-/// What was found in a row, if it is invalid.
-fn kinds(row: &Value) -> Vec<String> {
+/// Returns the kinds of the anomalies in an item result.
+fn anomaly_kinds(row: &Value) -> Vec<String> {
     let checks = row["runs"][0]["checks"].as_array().expect("checks").iter();
     let anomalies = checks.flat_map(|check| check["anomalies"].as_array().expect("anomalies"));
     let kinds = anomalies.map(|anomaly| anomaly["type"].as_str().expect("a kind").to_owned());
@@ -58,7 +58,7 @@ fn kinds(row: &Value) -> Vec<String> {
 }
 
 #[test]
-fn the_reference_passes_every_item_for_all_points() {
+fn reference_gets_full_points() {
     for seed in 1..=2 {
         for row in grade(Path::new("quorum-kv-http"), seed, None) {
             assert_eq!(row["verdict"], "valid", "{seed}: {row:#}");
@@ -68,29 +68,29 @@ fn the_reference_passes_every_item_for_all_points() {
 }
 
 #[test]
-#[ignore = "compiles"]
-fn the_reference_in_go_passes_every_item_too() {
+#[ignore = "compiles Go programs"]
+fn go_reference_gets_full_points() {
     if Command::new("go").arg("version").output().is_err() {
-        return crate::skip::note("go is not installed");
+        return crate::skip::report("go is not installed");
     }
     let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../nodes/programs/quorum-go");
-    let place = tempfile::tempdir().expect("a directory");
+    let dir = tempfile::tempdir().expect("a directory");
     let mut command = Command::new(BINARY);
     command.args([
         "grade", "--quiet", "--format", "json", "--seed", "1", "--dir", programs,
     ]);
-    command.arg("--out").arg(place.path()).arg("quorum-kv-http");
+    command.arg("--out").arg(dir.path()).arg("quorum-kv-http");
     let output = command.output().expect("a process");
     let document: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     assert_eq!(document["points"], 100, "{document:#}");
 }
 
 #[test]
-fn it_is_worth_a_hundred_points_and_says_what_it_does() {
+fn suite_totals_100_points_and_has_listed_items() {
     let suite = built_in("quorum-kv-http")
         .expect("a suite")
-        .suite()
-        .expect("is right");
+        .parse()
+        .expect("a valid suite");
     assert_eq!(suite.max_points(), 100);
     for bug in QUORUM_BUGS {
         for name in bug.items {
@@ -103,23 +103,23 @@ fn it_is_worth_a_hundred_points_and_says_what_it_does() {
 
 #[test]
 fn each_bug_is_caught_by_its_items() {
-    // Two at a time, so that nobody waits for long and machines are not too busy.
+    // Two threads keep the test fast without overloading the machine.
     let (first, second) = QUORUM_BUGS.split_at(QUORUM_BUGS.len() / 2);
     std::thread::scope(|scope| {
         for bugs in [first, second] {
-            scope.spawn(|| bugs.iter().for_each(is_caught));
+            scope.spawn(|| bugs.iter().for_each(assert_caught));
         }
     });
 }
 
-fn is_caught(bug: &nodes::quorum::QuorumBug) {
-    let place = tempfile::tempdir().expect("a directory");
-    let mut left: Vec<&str> = bug.items.to_vec();
-    for seed in 1..=RUNS {
-        let rows = grade(&suite(place.path(), &left), seed, Some(bug.name));
-        left.retain(|item| {
+fn assert_caught(bug: &nodes::quorum::QuorumBug) {
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut remaining: Vec<&str> = bug.items.to_vec();
+    for seed in 1..=MAX_ATTEMPTS {
+        let rows = grade(&write_suite(dir.path(), &remaining), seed, Some(bug.name));
+        remaining.retain(|item| {
             let row = rows.iter().find(|row| row["id"] == *item).expect("a row");
-            let found = kinds(row);
+            let found = anomaly_kinds(row);
             for kind in &found {
                 assert!(
                     bug.anomalies.contains(&kind.as_str()),
@@ -129,9 +129,9 @@ fn is_caught(bug: &nodes::quorum::QuorumBug) {
             }
             found.is_empty()
         });
-        if left.is_empty() {
+        if remaining.is_empty() {
             return;
         }
     }
-    panic!("{} escapes {left:?}", bug.name);
+    panic!("{} escapes {remaining:?}", bug.name);
 }

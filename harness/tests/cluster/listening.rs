@@ -1,28 +1,28 @@
-//! Programs that listen somewhere else than they have to: what they are told.
+//! Tests of the diagnostics for programs that listen on the wrong port or address.
 
-use crate::scene::{Scene, has_proc};
+use crate::scene::{ClusterFixture, has_procfs};
 
-/// What a server is told that is run with this program.
-fn told(name: &str, program: &str) -> (String, Scene) {
+/// Runs `program` as a server, and returns the summary of the first anomaly and the fixture.
+fn startup_failure(name: &str, program: &str) -> (String, ClusterFixture) {
     let scenario = format!(
         "[scenario]\nname = '{name}'\n\
          [[process]]\nname = 'server'\ncommand = ['python3', 'main.py']\nports = 1\nready_s = 2\n\
          [[check]]\nname = 'answers'\nprocess = 'server'\nget = '/'\nwithin_s = 0\n"
     );
-    let mut scene = Scene::of(name, &scenario);
+    let mut scene = ClusterFixture::from_scenario(name, &scenario);
     scene.write("server/main.py", program);
     let verdict = scene.run();
-    let told = &verdict["checks"][0]["anomalies"][0]["summary"];
-    (told.as_str().expect("a sentence").to_owned(), scene)
+    let summary = &verdict["checks"][0]["anomalies"][0]["summary"];
+    (summary.as_str().expect("a summary").to_owned(), scene)
 }
 
 #[test]
-fn a_program_that_does_not_read_its_port_is_told_where_it_listens() {
-    if !has_proc() {
+fn reports_wrong_port() {
+    if !has_procfs() {
         return;
     }
-    // It is a child of what was started that listens.
-    let (told, scene) = told(
+    // The listener is a child of the process that the harness started.
+    let (summary, scene) = startup_failure(
         "other-port",
         "import os, socket, threading\n\
          server = socket.create_server(('0.0.0.0', 0))\n\
@@ -37,15 +37,15 @@ fn a_program_that_does_not_read_its_port_is_told_where_it_listens() {
          is listening on {other} instead. Check that it reads the PORT environment variable. It \
          produced no output."
     );
-    assert_eq!(told, expected);
+    assert_eq!(summary, expected);
 }
 
 #[test]
-fn a_program_that_listens_on_another_address_is_told_on_which() {
-    if !has_proc() {
+fn reports_wrong_address() {
+    if !has_procfs() {
         return;
     }
-    let (told, scene) = told(
+    let (summary, scene) = startup_failure(
         "other-address",
         "import os, socket, threading\n\
          server = socket.create_server(('127.0.0.2', int(os.environ['PORT'])))\n\
@@ -58,5 +58,5 @@ fn a_program_that_listens_on_another_address_is_told_on_which() {
         "server did not accept a connection on port {port} (from PORT) within 2 s. The program \
          is bound to 127.0.0.2 but must listen on 127.0.0.1. Last output: listening."
     );
-    assert_eq!(told, expected);
+    assert_eq!(summary, expected);
 }

@@ -1,5 +1,5 @@
-//! `splitbrain cluster` with real programs that talk HTTP: what is right passes, what is wrong is
-//! named, faults on links are felt, and nothing is left.
+//! End-to-end tests of `splitbrain cluster` with real HTTP programs. They cover verdicts, link
+//! faults and process cleanup.
 
 mod http_suite;
 mod listening;
@@ -11,47 +11,47 @@ mod skip;
 mod suite;
 mod workload;
 
-use scene::{Scene, checks, journal};
+use scene::{ClusterFixture, check_summaries, read_journal};
 
 #[test]
-fn a_quorum_read_finds_what_was_written_elsewhere() {
-    let scene = Scene::new("right", &[]);
+fn quorum_read_sees_writes_to_other_replicas() {
+    let scene = ClusterFixture::new("right", &[]);
     let verdict = scene.run();
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(
-        checks(&verdict),
+        check_summaries(&verdict),
         [
             "start valid",
             "crash valid",
             "both writes are read valid 10/10"
         ]
     );
-    // The command that does it again has the scenario as it was run.
-    let again = verdict["replay"].as_str().expect("a command");
-    let scenario = again.split(' ').nth(2).expect("a scenario");
+    // The rerun command refers to a copy of the scenario that was run.
+    let rerun_command = verdict["replay"].as_str().expect("a command");
+    let scenario = rerun_command.split(' ').nth(2).expect("a scenario");
     let text = std::fs::read_to_string(scenario).expect("a file");
     assert!(text.contains("[[cut]]"), "{text}");
-    // The programs of the one who hands in are not touched.
-    assert!(!scene.dir().join("client/result.txt").exists());
+    // The submission directory is not modified.
+    assert!(!scene.programs_dir().join("client/result.txt").exists());
 }
 
 #[test]
-fn the_journal_shows_what_arrived_and_what_a_cut_link_kept_back() {
-    let scene = Scene::new("journal", &[]);
+fn journal_shows_delivered_and_blocked_traffic() {
+    let scene = ClusterFixture::new("journal", &[]);
     let verdict = scene.run();
-    let lines = journal(&verdict);
-    let sent = |src: &str, dest: &str, what: &str| {
-        let is_it = |line: &&serde_json::Value| {
+    let lines = read_journal(&verdict);
+    let sent = |src: &str, dest: &str, kind: &str| {
+        let is_match = |line: &&serde_json::Value| {
             line["event"] == "send"
                 && (line["src"].as_str(), line["dest"].as_str()) == (Some(src), Some(dest))
-                && line["body"]["type"] == what
+                && line["body"]["type"] == kind
         };
-        lines.iter().filter(is_it).count()
+        lines.iter().filter(is_match).count()
     };
     assert_eq!(sent("client", "peer0", "request"), 1);
     assert_eq!(sent("peer0", "client", "response"), 1);
     assert_eq!(sent("client", "peer2", "request"), 2);
-    // Connections were tried on the cut links, and nothing was said on them.
+    // Connections were attempted on the cut links, but no request got through.
     assert!(sent("peer0", "peer2", "connection") > 0);
     assert_eq!(sent("peer0", "peer2", "request"), 0);
     assert!(
@@ -63,40 +63,43 @@ fn the_journal_shows_what_arrived_and_what_a_cut_link_kept_back() {
 }
 
 #[test]
-fn a_replica_that_reads_from_itself_alone_is_caught() {
-    let verdict = Scene::new("read-one", &[("FLAW", "read-one")]).run();
+fn detects_local_only_reads() {
+    let verdict = ClusterFixture::new("read-one", &[("FLAW", "read-one")]).run();
     assert_eq!(verdict["verdict"], "invalid");
-    assert_eq!(checks(&verdict)[2], "both writes are read invalid 0/10");
+    assert_eq!(
+        check_summaries(&verdict)[2],
+        "both writes are read invalid 0/10"
+    );
     assert_eq!(verdict["checks"][2]["anomalies"][0]["type"], "no-file");
 }
 
 #[test]
-fn a_write_to_one_replica_is_caught_when_that_one_dies() {
+fn detects_unreplicated_write_after_kill() {
     let kill = "[[fault]]\nkind = 'kill'\nprocess = 'peer0'\n\
                 after_responses = { from = 'client', to = 'peer1', count = 1 }\n";
-    // Nobody but peer0 has k1 when it dies, whatever it tells the others of.
+    // The cut ensures that only peer0 has k1 when it is killed, even if it tries to replicate it.
     let cut = "[[cut]]\nfrom = 'peer0'\nto = 'peer1'\n";
-    let wrong = Scene::new("write-one", &[("FLAW", "write-one")])
-        .with(kill)
-        .with(cut);
-    let verdict = wrong.run();
+    let buggy = ClusterFixture::new("write-one", &[("FLAW", "write-one")])
+        .with_toml(kill)
+        .with_toml(cut);
+    let verdict = buggy.run();
     assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
-    let right = Scene::new("killed", &[]).with(kill).run();
-    assert_eq!(right["verdict"], "valid", "{right:#}");
+    let correct = ClusterFixture::new("killed", &[]).with_toml(kill).run();
+    assert_eq!(correct["verdict"], "valid", "{correct:#}");
 }
 
 #[test]
-fn a_fault_that_never_began_is_no_pass() {
+fn untriggered_fault_makes_verdict_unknown() {
     let never = "[[fault]]\nkind = 'kill'\nprocess = 'peer0'\n\
                  after_responses = { from = 'client', to = 'peer0', count = 9 }\n";
-    let verdict = Scene::new("never", &[]).with(never).run();
+    let verdict = ClusterFixture::new("never", &[]).with_toml(never).run();
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
-    assert!(checks(&verdict).contains(&"faults unknown".to_owned()));
+    assert!(check_summaries(&verdict).contains(&"faults unknown".to_owned()));
 }
 
 #[test]
-fn whoever_does_not_come_up_is_named_with_what_to_do() {
-    for (flaw, kind, words) in [
+fn startup_failure_is_reported_with_hint() {
+    for (bug, kind, expected_text) in [
         (
             "no-port",
             "never-ready",
@@ -109,77 +112,82 @@ fn whoever_does_not_come_up_is_named_with_what_to_do() {
             "The directory `peer2` for peer2 does not exist",
         ),
     ] {
-        let mut scene = Scene::new(flaw, &[("FLAW", flaw)]).ready_within(1.0);
-        match flaw {
+        let mut scene = ClusterFixture::new(bug, &[("FLAW", bug)]).with_ready_timeout(1.0);
+        match bug {
             "syntax" => scene.write("peer2/main.py", "def main(:\n"),
-            "missing" => std::fs::remove_dir_all(scene.dir().join("peer2")).expect("removed"),
+            "missing" => {
+                std::fs::remove_dir_all(scene.programs_dir().join("peer2")).expect("removed")
+            }
             _ => {}
         }
-        scene = scene.with("");
+        scene = scene.with_toml("");
         let verdict = scene.run();
-        assert_eq!(verdict["verdict"], "invalid", "{flaw}");
+        assert_eq!(verdict["verdict"], "invalid", "{bug}");
         let start = &verdict["checks"][0];
-        let told = start["anomalies"].to_string();
+        let anomalies = start["anomalies"].to_string();
         assert!(
-            told.contains(kind) && told.contains(words),
-            "{flaw}: {told}"
+            anomalies.contains(kind) && anomalies.contains(expected_text),
+            "{bug}: {anomalies}"
         );
-        assert_eq!(checks(&verdict)[2], "both writes are read invalid 0/10");
+        assert_eq!(
+            check_summaries(&verdict)[2],
+            "both writes are read invalid 0/10"
+        );
     }
 }
 
 #[test]
-fn a_program_that_ends_while_it_is_needed_is_named() {
-    let verdict = Scene::new("exits", &[("FLAW", "exits")]).run();
+fn reports_early_exit() {
+    let verdict = ClusterFixture::new("exits", &[("FLAW", "exits")]).run();
     let crash = &verdict["checks"][1]["anomalies"][0];
     assert_eq!(crash["type"], "exited-early", "{verdict:#}");
-    let summary = crash["summary"].as_str().expect("a sentence");
+    let summary = crash["summary"].as_str().expect("a summary");
     assert!(summary.contains("peer0 exited with code 3"), "{summary}");
 }
 
 #[test]
-fn a_build_that_fails_is_quoted() {
-    let scene = Scene::new("build", &[]).with(
+fn build_failure_quotes_output() {
+    let scene = ClusterFixture::new("build", &[]).with_toml(
         "[[process]]\nname = 'tool'\ndir = 'client'\nbackground = false\n\
          build = ['sh', '-c', 'echo main.go:3: undefined: x >&2; exit 2']\ncommand = ['true']\n",
     );
     let verdict = scene.run();
-    let told = verdict["checks"][0]["anomalies"][0].to_string();
+    let anomaly = verdict["checks"][0]["anomalies"][0].to_string();
     assert!(
-        told.contains("build-failed") && told.contains("undefined: x"),
-        "{told}"
+        anomaly.contains("build-failed") && anomaly.contains("undefined: x"),
+        "{anomaly}"
     );
 }
 
 #[test]
-fn eight_clusters_at_once_do_not_meet() {
-    let scenes: Vec<Scene> = (0..8)
-        .map(|n| Scene::new(&format!("eight-{n}"), &[]))
+fn concurrent_clusters_are_isolated() {
+    let scenes: Vec<ClusterFixture> = (0..8)
+        .map(|n| ClusterFixture::new(&format!("eight-{n}"), &[]))
         .collect();
-    let runs: Vec<_> = scenes.iter().map(Scene::start).collect();
+    let runs: Vec<_> = scenes.iter().map(ClusterFixture::start).collect();
     for (scene, run) in scenes.iter().zip(runs) {
-        let verdict = scene.end(run);
+        let verdict = scene.wait(run);
         assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     }
 }
 
 #[test]
-fn an_interrupted_cluster_leaves_no_process() {
-    if !scene::has_proc() {
+fn interrupted_cluster_leaves_no_processes() {
+    if !scene::has_procfs() {
         return;
     }
-    // The client of this one waits for ever.
-    let mut scene = Scene::new("interrupted", &[]);
+    // This client blocks forever.
+    let mut scene = ClusterFixture::new("interrupted", &[]);
     scene.write(
         "client/main.py",
         "import threading\nthreading.Event().wait()\n",
     );
     let run = scene.start();
-    scene.wait_for("client.stdout.log");
-    let marks = scene.processes();
-    assert!(marks.len() >= 3, "{marks:?} run");
+    scene.wait_for_client("client.stdout.log");
+    let pids = scene.processes();
+    assert!(pids.len() >= 3, "too few processes are running: {pids:?}");
     scene::interrupt(&run);
-    let verdict = scene.end(run);
+    let verdict = scene.wait(run);
     assert_eq!(verdict["interrupted"], true);
     assert_eq!(scene.processes(), [0; 0], "processes are left");
 }

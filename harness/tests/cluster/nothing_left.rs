@@ -1,4 +1,4 @@
-//! However a cluster ends, none of its processes is left, and nobody listens on any of its ports.
+//! Tests that a cluster leaves no processes or listening ports behind, regardless of how it stops.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,10 +8,11 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::scene::{Scene, has_proc};
+use crate::scene::{ClusterFixture, has_procfs};
 
-/// Listens, with a child that listens too and a daemon that has left the session and its directory;
-/// does what END says when somebody has connected.
+/// A server that forks a child and a daemon, both of which inherit its listening socket. The daemon
+/// leaves the session and the working directory. If `END` is `crash`, the server exits once a
+/// client sends data.
 const SERVER: &str = r#"
 import os, socket, threading
 ports = [v for k, v in os.environ.items() if k == "PORT" or k.endswith("_PORT")]
@@ -33,7 +34,7 @@ while True:
         os._exit(3)
 "#;
 
-/// Leaves a child and an open connection behind.
+/// A client that leaves a child process and an open connection behind.
 const CLIENT: &str = r#"
 import os, socket, sys, threading
 port = int(os.environ["PEER_SERVER_PORT"])
@@ -49,15 +50,16 @@ if os.environ["END"] == "wait":
 sys.exit(1 if os.environ["END"] == "wrong" else 0)
 "#;
 
-struct Clutter {
-    scene: Scene,
-    mark: String,
+/// A cluster whose programs try to leave processes and sockets behind.
+struct LeakyCluster {
+    scene: ClusterFixture,
+    marker: String,
 }
 
-impl Clutter {
-    fn that(end: &str, name: &str) -> Self {
-        let mark = format!("{name}-{}", std::process::id());
-        let env = format!("env = {{ END = '{end}', MARK = '{mark}' }}\n");
+impl LeakyCluster {
+    fn new(end: &str, name: &str) -> Self {
+        let marker = format!("{name}-{}", std::process::id());
+        let env = format!("env = {{ END = '{end}', MARK = '{marker}' }}\n");
         let scenario = format!(
             "[scenario]\nname = '{name}'\n\
              [[process]]\nname = 'server'\ncommand = ['python3', 'main.py']\n{env}\
@@ -65,15 +67,15 @@ impl Clutter {
              {env}timeout_s = 20\n\
              [[check]]\nname = 'ends'\nprocess = 'client'\nexit = 0\nwithin_s = 0\n"
         );
-        let mut scene = Scene::of(name, &scenario);
+        let mut scene = ClusterFixture::from_scenario(name, &scenario);
         scene.write("server/main.py", SERVER);
         scene.write("client/main.py", CLIENT);
-        Self { scene, mark }
+        Self { scene, marker }
     }
 
-    /// Waits for the end of a run: its verdict, once nothing is left.
-    fn end(&self, run: Child) -> Value {
-        let verdict = self.scene.end(run);
+    /// Waits for the run to finish, asserts that nothing is left behind, and returns the verdict.
+    fn wait_and_assert_clean(&self, run: Child) -> Value {
+        let verdict = self.scene.wait(run);
         assert_eq!(self.processes(), [0; 0], "processes are left");
         let written = ["server/ports.txt", "client/ports.txt"].map(|file| self.scene.read(file));
         let ports: BTreeSet<u16> = written
@@ -82,32 +84,32 @@ impl Clutter {
             .map(|port| port.parse().expect("a port"))
             .collect();
         assert_eq!(ports.len(), 2, "{ports:?}");
-        let left = ports.intersection(&listened_on()).count();
-        assert_eq!(left, 0, "somebody listens on one of {ports:?}");
+        let left = ports.intersection(&listening_ports()).count();
+        assert_eq!(left, 0, "one of {ports:?} still has a listener");
         verdict
     }
 
     fn run(&self) -> Value {
-        self.end(self.scene.start())
+        self.wait_and_assert_clean(self.scene.start())
     }
 
-    /// The processes of this run, wherever they work and whoever is their parent.
+    /// Returns the pids of this run's processes, found by their environment marker.
     fn processes(&self) -> Vec<i32> {
-        let mark = format!("MARK={}", self.mark);
+        let marker = format!("MARK={}", self.marker);
         let entries = fs::read_dir("/proc").expect("processes").flatten();
         let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
         let is_marked = |pid: &i32| {
             let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
             environment
                 .split(|byte| *byte == 0)
-                .any(|entry| entry == mark.as_bytes())
+                .any(|entry| entry == marker.as_bytes())
         };
         numbers.filter(is_marked).collect()
     }
 }
 
-/// The ports on which anybody on this machine listens.
-fn listened_on() -> BTreeSet<u16> {
+/// Returns all TCP ports on this machine that are in the `LISTEN` state.
+fn listening_ports() -> BTreeSet<u16> {
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
     let tables: Vec<String> = tables.into_iter().flatten().collect();
     let lines = tables.iter().flat_map(|table| table.lines());
@@ -120,49 +122,49 @@ fn listened_on() -> BTreeSet<u16> {
 }
 
 #[test]
-fn after_a_right_run() {
-    if !has_proc() {
+fn cleans_up_after_passing_run() {
+    if !has_procfs() {
         return;
     }
-    let verdict = Clutter::that("right", "left-right").run();
+    let verdict = LeakyCluster::new("right", "left-right").run();
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
 }
 
 #[test]
-fn after_a_wrong_run() {
-    if !has_proc() {
+fn cleans_up_after_failing_run() {
+    if !has_procfs() {
         return;
     }
-    let verdict = Clutter::that("wrong", "left-wrong").run();
+    let verdict = LeakyCluster::new("wrong", "left-wrong").run();
     assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
 }
 
 #[test]
-fn after_a_crash() {
-    if !has_proc() {
+fn cleans_up_after_crash() {
+    if !has_procfs() {
         return;
     }
-    let verdict = Clutter::that("crash", "left-crash").run();
+    let verdict = LeakyCluster::new("crash", "left-crash").run();
     let crash = &verdict["checks"][1]["anomalies"][0];
     assert_eq!(crash["type"], "exited-early", "{verdict:#}");
 }
 
 #[test]
-fn after_a_signal() {
-    if !has_proc() {
+fn cleans_up_after_signal() {
+    if !has_procfs() {
         return;
     }
     for signal in [Signal::SIGINT, Signal::SIGTERM] {
-        let clutter = Clutter::that("wait", &format!("left-{signal}"));
-        let run = clutter.scene.start();
-        while !clutter.scene.has_written("client/ports.txt") {
+        let cluster = LeakyCluster::new("wait", &format!("left-{signal}"));
+        let run = cluster.scene.start();
+        while !cluster.scene.has_written("client/ports.txt") {
             std::thread::yield_now();
         }
-        // Two programs, three children and perhaps what these went through.
-        assert!(clutter.processes().len() >= 5);
+        // Two programs and three descendants, plus any intermediate processes.
+        assert!(cluster.processes().len() >= 5);
         let pid = i32::try_from(run.id()).expect("a number");
         kill(Pid::from_raw(pid), signal).expect("a signal");
-        let verdict = clutter.end(run);
+        let verdict = cluster.wait_and_assert_clean(run);
         assert_eq!(verdict["interrupted"], true, "{verdict:#}");
         assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
     }

@@ -1,4 +1,4 @@
-//! A directory with programs, a scenario, and what became of it.
+//! A test fixture that sets up programs and a scenario, runs the cluster, and reads the results.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,18 +6,20 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
+/// The path of the `splitbrain` binary under test.
 pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
 const REPLICA: &str = include_str!("programs/replica.py");
 const CLIENT: &str = include_str!("programs/client.py");
 
-/// Three replicas, a client, and what happens to them.
-pub(crate) struct Scene {
+/// A temporary directory with a scenario and the programs to run in it.
+pub(crate) struct ClusterFixture {
     directory: tempfile::TempDir,
     scenario: String,
 }
 
-impl Scene {
-    /// The seed's scenario with these variables in the replicas' environment.
+impl ClusterFixture {
+    /// Creates the default scenario of three replicas and a client, with `env` added to the
+    /// replicas' environment.
     pub(crate) fn new(name: &str, env: &[(&str, &str)]) -> Self {
         let mut scenario = format!("[scenario]\nname = '{name}'\n");
         let env: Vec<String> = env.iter().map(|(k, v)| format!("{k} = '{v}'")).collect();
@@ -38,7 +40,7 @@ impl Scene {
                      [[cut]]\nfrom = 'peer1'\nto = 'peer2'\n\
                      [[check]]\nname = 'both writes are read'\npoints = 10\nwithin_s = 0\n\
                      file = 'client/result.txt'\nequals = \"k1=alpha\\nk2=beta\"\n";
-        let mut scene = Self::of(name, &scenario);
+        let mut scene = Self::from_scenario(name, &scenario);
         for peer in ["peer0", "peer1", "peer2"] {
             scene.write(&format!("{peer}/main.py"), REPLICA);
         }
@@ -46,8 +48,9 @@ impl Scene {
         scene
     }
 
-    /// This scenario, with a directory for each of its programs.
-    pub(crate) fn of(name: &str, scenario: &str) -> Self {
+    /// Creates a fixture for the given scenario text, with empty directories for the default
+    /// programs.
+    pub(crate) fn from_scenario(name: &str, scenario: &str) -> Self {
         let directory = tempfile::Builder::new()
             .prefix(&format!("splitbrain-cluster-{name}-"))
             .tempdir()
@@ -57,143 +60,146 @@ impl Scene {
             scenario: scenario.to_owned(),
         };
         for program in ["peer0", "peer1", "peer2", "client"] {
-            fs::create_dir_all(scene.dir().join(program)).expect("made");
+            fs::create_dir_all(scene.programs_dir().join(program)).expect("made");
         }
-        scene.with("")
+        scene.with_toml("")
     }
 
-    /// Adds to the scenario.
-    pub(crate) fn with(mut self, more: &str) -> Self {
+    /// Appends TOML to the scenario, and writes the scenario file.
+    pub(crate) fn with_toml(mut self, more: &str) -> Self {
         self.scenario += more;
-        fs::write(self.file(), &self.scenario).expect("written");
+        fs::write(self.scenario_path(), &self.scenario).expect("written");
         self
     }
 
-    pub(crate) fn ready_within(mut self, ready_s: f64) -> Self {
+    /// Sets the replicas' startup timeout. The scenario file is only updated by the next
+    /// `with_toml`.
+    pub(crate) fn with_ready_timeout(mut self, ready_s: f64) -> Self {
         let within = format!("ready_s = {ready_s:?}");
         self.scenario = self.scenario.replace("ready_s = 20", &within);
         self
     }
 
+    /// Writes a file in the programs directory, creating its parent directories.
     pub(crate) fn write(&mut self, file: &str, text: &str) {
-        let path = self.dir().join(file);
+        let path = self.programs_dir().join(file);
         fs::create_dir_all(path.parent().expect("a parent")).expect("made");
         fs::write(path, text).expect("written");
     }
 
-    /// Where the programs are.
-    pub(crate) fn dir(&self) -> PathBuf {
+    /// Returns the directory that contains the programs.
+    pub(crate) fn programs_dir(&self) -> PathBuf {
         self.directory.path().join("work")
     }
 
-    fn file(&self) -> PathBuf {
+    fn scenario_path(&self) -> PathBuf {
         self.directory.path().join("scenario.toml")
     }
 
-    fn out(&self) -> PathBuf {
+    fn run_dir(&self) -> PathBuf {
         self.directory.path().join("run")
     }
 
-    /// Runs it; the verdict.
+    /// Runs the cluster and returns its verdict.
     pub(crate) fn run(&self) -> Value {
-        self.end(self.start())
+        self.wait(self.start())
     }
 
+    /// Starts `splitbrain cluster` without waiting for it.
     pub(crate) fn start(&self) -> Child {
         let mut command = Command::new(BINARY);
         command.args([
             "cluster", "--quiet", "--format", "json", "--seed", "1", "--dir",
         ]);
         command
-            .arg(self.dir())
+            .arg(self.programs_dir())
             .arg("--out")
-            .arg(self.out())
-            .arg(self.file());
+            .arg(self.run_dir())
+            .arg(self.scenario_path());
         command.stdout(Stdio::piped()).spawn().expect("a process")
     }
 
-    /// Waits for its end.
-    pub(crate) fn end(&self, run: Child) -> Value {
+    /// Waits for a started run to exit, and returns its verdict.
+    pub(crate) fn wait(&self, run: Child) -> Value {
         let output = run.wait_with_output().expect("its output");
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"))
     }
 
-    /// A file that a program of the run wrote.
+    /// Reads a file that one of the run's programs wrote.
     pub(crate) fn read(&self, file: &str) -> String {
-        let path = self.out().join("programs").join(file);
+        let path = self.run_dir().join("programs").join(file);
         fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
     }
 
-    /// Whether a program of the run has begun to write this file.
+    /// Returns true if one of the run's programs has written at least one byte to `file`.
     pub(crate) fn has_written(&self, file: &str) -> bool {
-        let path = self.out().join("programs").join(file);
+        let path = self.run_dir().join("programs").join(file);
         fs::metadata(path).is_ok_and(|file| file.len() > 0)
     }
 
-    /// Waits until a log of the run is there.
-    pub(crate) fn wait_for(&self, log: &str) {
-        let path = self.out().join("nodes").join(log);
-        // The logs are there from the beginning; a process that works in the client's directory is
-        // what comes last.
-        let client = self.out().join("programs/client");
-        while !path.exists() || working_in(&client).is_empty() {
+    /// Waits until the log file `log` exists and the client process is running.
+    pub(crate) fn wait_for_client(&self, log: &str) {
+        let path = self.run_dir().join("nodes").join(log);
+        // The logs are created early, so also wait for the client, which starts last.
+        let client = self.run_dir().join("programs/client");
+        while !path.exists() || pids_with_cwd_in(&client).is_empty() {
             std::thread::yield_now();
         }
     }
 
-    /// The processes that work in a directory of the run.
+    /// Returns the pids of processes whose working directory is inside the run directory.
     pub(crate) fn processes(&self) -> Vec<i32> {
-        working_in(&self.out())
+        pids_with_cwd_in(&self.run_dir())
     }
 }
 
-/// Whether there is a `/proc` to find processes by; if not, the test is noted as skipped.
-pub(crate) fn has_proc() -> bool {
-    let is_there = Path::new("/proc/self").exists();
-    if !is_there {
-        crate::skip::note("there is no /proc");
+/// Returns true if `/proc` is available. Otherwise, records the test as skipped.
+pub(crate) fn has_procfs() -> bool {
+    let exists = Path::new("/proc/self").exists();
+    if !exists {
+        crate::skip::report("there is no /proc");
     }
-    is_there
+    exists
 }
 
-fn working_in(directory: &Path) -> Vec<i32> {
+fn pids_with_cwd_in(directory: &Path) -> Vec<i32> {
     let entries = fs::read_dir("/proc").expect("processes").flatten();
     let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     let mut found: Vec<i32> = numbers
         .filter(|pid| {
-            let place = fs::read_link(format!("/proc/{pid}/cwd"));
-            place.is_ok_and(|place| place.starts_with(directory))
+            let cwd = fs::read_link(format!("/proc/{pid}/cwd"));
+            cwd.is_ok_and(|cwd| cwd.starts_with(directory))
         })
         .collect();
     found.sort_unstable();
     found
 }
 
-/// Ctrl-C.
+/// Sends SIGINT to a run, as Ctrl-C would.
 pub(crate) fn interrupt(run: &Child) {
     let pid = i32::try_from(run.id()).expect("a number");
     let pid = nix::unistd::Pid::from_raw(pid);
     nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGINT).expect("a signal");
 }
 
-/// Names and verdicts of checks, with points where there are any.
-pub(crate) fn checks(verdict: &Value) -> Vec<String> {
+/// Formats each check as its name, its verdict and its points, if it has any.
+pub(crate) fn check_summaries(verdict: &Value) -> Vec<String> {
     let checks = verdict["checks"].as_array().expect("checks").iter();
-    let told = checks.map(|check| {
-        let (name, decided) = (&check["name"], &check["verdict"]);
+    let summaries = checks.map(|check| {
+        let (name, outcome) = (&check["name"], &check["verdict"]);
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let points = match &check["figures"] {
             figures if figures["points"].is_null() => String::new(),
             figures => format!(" {}/{}", figures["points"], figures["max_points"]),
         };
-        format!("{} {}{points}", text(name), text(decided))
+        format!("{} {}{points}", text(name), text(outcome))
     });
-    told.collect()
+    summaries.collect()
 }
 
-/// The journal of a run.
-pub(crate) fn journal(verdict: &Value) -> Vec<Value> {
+/// Reads the journal of a run as JSON values.
+pub(crate) fn read_journal(verdict: &Value) -> Vec<Value> {
     let directory = verdict["run_dir"].as_str().expect("a directory");
     let directory = results::RunDir::open(Path::new(directory)).expect("a run");
     let mut reader = directory.read_journal().expect("a journal");

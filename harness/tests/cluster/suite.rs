@@ -1,33 +1,37 @@
-//! The suite `quorum-kv` with the reference replica, and with some of those that are broken.
+//! Tests of the `quorum-kv` suite with the reference replica and with some of its injected bugs.
 
 use workloads::scenario::built_in as scenario;
 use workloads::suite::{ClusterItem, ItemKind, built_in};
 
-use crate::scene::{BINARY, Scene};
+use crate::scene::{BINARY, ClusterFixture};
 
-/// The items of the suite.
+/// Returns the id and definition of each item in the suite.
 fn items() -> Vec<(String, ClusterItem)> {
     let suite = built_in("quorum-kv")
         .expect("a suite")
-        .suite()
-        .expect("can be read");
+        .parse()
+        .expect("a valid suite");
     let items = suite.items.into_iter().map(|item| match item.kind {
         ItemKind::Cluster(cluster) => (item.id, cluster),
-        _ => panic!("{} is no cluster", item.id),
+        _ => panic!("{} is not a cluster item", item.id),
     });
     items.collect()
 }
 
-/// The verdict of an item with replicas that have this bug.
-fn verdict((id, cluster): &(String, ClusterItem), bug: Option<&str>) -> String {
+/// Runs an item on reference replicas, optionally with a bug, and returns the verdict.
+fn run_item((id, cluster): &(String, ClusterItem), bug: Option<&str>) -> String {
     let base = scenario(&cluster.scenario).expect("a scenario");
-    let text = format!("{}\n{}", with_references(base.text, bug), cluster.more);
-    let verdict = Scene::of(id, &text).run();
-    verdict["verdict"].as_str().expect("a word").to_owned()
+    let text = format!(
+        "{}\n{}",
+        with_reference_programs(base.text, bug),
+        cluster.more
+    );
+    let verdict = ClusterFixture::from_scenario(id, &text).run();
+    verdict["verdict"].as_str().expect("a string").to_owned()
 }
 
-/// The scenario with our own programs in the place of those that are handed in.
-fn with_references(text: &str, bug: Option<&str>) -> String {
+/// Rewrites a scenario to run the reference programs instead of the submitted ones.
+fn with_reference_programs(text: &str, bug: Option<&str>) -> String {
     let bug = bug.map_or(String::new(), |bug| format!(", '--bug', '{bug}'"));
     let replica = format!("command = ['{BINARY}', 'node', 'quorum-kv'{bug}]");
     let client = format!("command = ['{BINARY}', 'node', 'quorum-client']");
@@ -40,7 +44,8 @@ fn with_references(text: &str, bug: Option<&str>) -> String {
         match line.starts_with("command = ") {
             true if is_client => client.clone(),
             true => replica.clone(),
-            // The client has ended by then: its file is there, or never will be.
+            // The client has exited by the time of the check, so there is no need to wait for its
+            // file.
             false if line.starts_with("within_s = ") => "within_s = 0".to_owned(),
             false => line.to_owned(),
         }
@@ -49,27 +54,27 @@ fn with_references(text: &str, bug: Option<&str>) -> String {
 }
 
 #[test]
-fn the_reference_passes_every_item() {
+fn reference_passes_every_item() {
     for item in items() {
-        assert_eq!(verdict(&item, None), "valid", "{}", item.0);
+        assert_eq!(run_item(&item, None), "valid", "{}", item.0);
     }
 }
 
-/// In real time a busy machine can let a bug escape once.
-const RUNS: usize = 5;
+/// Number of attempts to catch a bug. Real-time runs on a busy machine can occasionally miss it.
+const MAX_ATTEMPTS: usize = 5;
 
 #[test]
-fn broken_replicas_are_caught() {
+fn detects_buggy_replicas() {
     let items = items();
-    for (bug, by) in [
+    for (bug, item_id) in [
         ("read-one", "peer2-left-out"),
         ("read-one", "peer0-left-out"),
         ("read-one", "peer1-left-out"),
         ("write-one", "coordinator-dies"),
         ("ack-before-replication", "coordinator-dies"),
     ] {
-        let item = items.iter().find(|(id, _)| id == by).expect("an item");
-        let is_caught = (0..RUNS).any(|_| verdict(item, Some(bug)) == "invalid");
-        assert!(is_caught, "{bug} by {by}");
+        let item = items.iter().find(|(id, _)| id == item_id).expect("an item");
+        let is_caught = (0..MAX_ATTEMPTS).any(|_| run_item(item, Some(bug)) == "invalid");
+        assert!(is_caught, "{bug} was not caught by {item_id}");
     }
 }

@@ -1,28 +1,29 @@
-//! Clients of the harness on the reference replica, run with `--bin` in the place of all programs:
-//! histories are recorded, judged, and tied to the journal.
+//! Tests of the harness's own clients against the reference replica, which `--bin` substitutes for
+//! all programs. Histories are recorded, checked and linked to the journal.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
 
-use crate::scene::{BINARY, checks, journal};
+use crate::scene::{BINARY, check_summaries, read_journal};
 
-/// A scenario with three replicas and a second of writing and reading.
-const BASE: &str = include_str!("../../../workloads/scenarios/quorum-kv-http.toml");
-const SECOND: &str = "[workload]\ntime_limit_s = 1\n";
+/// The base scenario, with three replicas and a read-write workload.
+const BASE_SCENARIO: &str = include_str!("../../../workloads/scenarios/quorum-kv-http.toml");
+const ONE_SECOND_WORKLOAD: &str = "[workload]\ntime_limit_s = 1\n";
 
-/// Runs a scenario with replicas that have this bug; no directory is handed in.
-fn run(place: &Path, more: &str, bug: Option<&str>) -> Value {
-    let scenario = place.join("scenario.toml");
-    std::fs::write(&scenario, format!("{BASE}\n{more}")).expect("written");
+/// Runs the base scenario plus `more` on reference replicas, optionally with a bug, and returns the
+/// verdict.
+fn run(dir: &Path, more: &str, bug: Option<&str>) -> Value {
+    let scenario = dir.join("scenario.toml");
+    std::fs::write(&scenario, format!("{BASE_SCENARIO}\n{more}")).expect("written");
     let mut command = Command::new(BINARY);
     command.args(["cluster", "--quiet", "--format", "json", "--seed", "7"]);
     command
         .arg("--bin")
         .arg(BINARY)
         .arg("--out")
-        .arg(place.join("run"));
+        .arg(dir.join("run"));
     command.arg(scenario).args(["--", "node", "quorum-kv"]);
     if let Some(bug) = bug {
         command.args(["--bug", bug]);
@@ -32,12 +33,13 @@ fn run(place: &Path, more: &str, bug: Option<&str>) -> Value {
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {output:?}"))
 }
 
-fn place() -> tempfile::TempDir {
+fn temp_dir() -> tempfile::TempDir {
     tempfile::tempdir().expect("a directory")
 }
 
-/// What `splitbrain check` says about the history of a run: which levels hold.
-fn checked(verdict: &Value) -> Value {
+/// Runs `splitbrain check` on the history of a run, and returns whether each consistency level
+/// holds.
+fn check_levels(verdict: &Value) -> Value {
     let history: PathBuf = [
         verdict["run_dir"].as_str().expect("a directory"),
         "history.jsonl",
@@ -59,7 +61,7 @@ fn checked(verdict: &Value) -> Value {
     levels
         .map(|level| {
             (
-                level["level"].as_str().expect("a word").to_owned(),
+                level["level"].as_str().expect("a string").to_owned(),
                 holds(level),
             )
         })
@@ -67,17 +69,17 @@ fn checked(verdict: &Value) -> Value {
         .into()
 }
 
-fn check<'a>(verdict: &'a Value, name: &str) -> &'a Value {
+fn find_check<'a>(verdict: &'a Value, name: &str) -> &'a Value {
     let mut all = verdict["checks"].as_array().expect("checks").iter();
     all.find(|check| check["name"] == name).expect("the check")
 }
 
 #[test]
-fn the_reference_is_linearizable_and_its_history_is_what_check_reads() {
-    let place = place();
-    let verdict = run(place.path(), SECOND, None);
+fn reference_is_linearizable_and_check_agrees() {
+    let dir = temp_dir();
+    let verdict = run(dir.path(), ONE_SECOND_WORKLOAD, None);
     assert_eq!(
-        checks(&verdict),
+        check_summaries(&verdict),
         [
             "start valid",
             "crash valid",
@@ -87,115 +89,121 @@ fn the_reference_is_linearizable_and_its_history_is_what_check_reads() {
         ],
         "{verdict:#}"
     );
-    let consistency = check(&verdict, "consistency");
+    let consistency = find_check(&verdict, "consistency");
     assert_eq!(consistency["figures"]["levels"]["linearizable"], true);
-    assert_eq!(consistency["figures"]["levels"], checked(&verdict));
+    assert_eq!(consistency["figures"]["levels"], check_levels(&verdict));
     let ops = &verdict["stats"]["ops"];
     assert!(ops["ok"].as_u64() > Some(20), "{ops}");
     assert_eq!(ops["ok"], ops["invoked"]);
-    // Of each operation, a request and its answer.
-    let of_clients = verdict["stats"]["messages"]["clients"].as_u64();
-    assert_eq!(of_clients, ops["invoked"].as_u64().map(|ops| 2 * ops));
-    // The command that does it again has the program that was put in the place of the others.
-    let again = verdict["replay"].as_str().expect("a command");
-    assert!(again.contains(&format!("--bin {BINARY}")), "{again}");
-    assert!(again.ends_with("-- node quorum-kv"), "{again}");
+    // Each operation has one request and one response.
+    let client_messages = verdict["stats"]["messages"]["clients"].as_u64();
+    assert_eq!(client_messages, ops["invoked"].as_u64().map(|ops| 2 * ops));
+    // The rerun command includes the `--bin` override.
+    let rerun_command = verdict["replay"].as_str().expect("a command");
+    assert!(
+        rerun_command.contains(&format!("--bin {BINARY}")),
+        "{rerun_command}"
+    );
+    assert!(
+        rerun_command.ends_with("-- node quorum-kv"),
+        "{rerun_command}"
+    );
 }
 
 #[test]
-fn a_stale_read_is_tied_to_what_was_sent() {
-    let place = place();
+fn stale_read_is_linked_to_journal_messages() {
+    let dir = temp_dir();
     let more = "[[client]]\nname = 'w'\nto = ['peer0']\nreads = 0\n\
                 [[client]]\nname = 'r'\nto = ['peer2']\nreads = 1\n\
                 [[cut]]\nfrom = 'peer0'\nto = 'peer2'\n\
                 [[cut]]\nfrom = 'peer1'\nto = 'peer2'\nat_s = 0.3\n";
     let verdict = run(
-        place.path(),
-        &format!("{SECOND}keys = 1\n{more}"),
+        dir.path(),
+        &format!("{ONE_SECOND_WORKLOAD}keys = 1\n{more}"),
         Some("read-one"),
     );
-    let progress = &check(&verdict, "progress")["verdict"];
+    let progress = &find_check(&verdict, "progress")["verdict"];
     assert_eq!(progress, "invalid", "peer2 never gets a value: {verdict:#}");
     let more = more.replace("to = 'peer2'\n[[cut]]", "to = 'peer2'\nat_s = 0.3\n[[cut]]");
     let verdict = run(
-        place.path(),
-        &format!("{SECOND}keys = 1\n{more}"),
+        dir.path(),
+        &format!("{ONE_SECOND_WORKLOAD}keys = 1\n{more}"),
         Some("read-one"),
     );
-    let consistency = check(&verdict, "consistency");
+    let consistency = find_check(&verdict, "consistency");
     assert_eq!(consistency["verdict"], "invalid", "{verdict:#}");
-    assert_eq!(consistency["figures"]["levels"], checked(&verdict));
+    assert_eq!(consistency["figures"]["levels"], check_levels(&verdict));
     assert!(consistency["figures"]["stale_reads"].as_u64() > Some(5));
     let anomaly = &consistency["anomalies"][0];
     assert_eq!(anomaly["type"], "stale-read");
-    let summary = anomaly["summary"].as_str().expect("a sentence");
+    let summary = anomaly["summary"].as_str().expect("a summary");
     assert!(summary.starts_with("Stale read on key "), "{summary}");
     assert!(summary.contains(" read \"w-"), "{summary}");
-    // The messages are the requests of these clients, and the answers to them.
+    // The anomaly's messages are the request and the response of each of its operations.
     let ids = anomaly["messages"].as_array().expect("messages");
     let ops = anomaly["ops"].as_array().expect("operations");
     assert_eq!(ids.len(), 2 * ops.len());
-    let sent = journal(&verdict);
-    let mut ends: Vec<String> = Vec::new();
+    let sent = read_journal(&verdict);
+    let mut endpoints: Vec<String> = Vec::new();
     for id in ids {
-        let is_it = |line: &&Value| line["event"] == "send" && line["id"] == *id;
-        let line = sent.iter().find(is_it).expect("in the journal");
-        ends.push(format!(
+        let is_match = |line: &&Value| line["event"] == "send" && line["id"] == *id;
+        let line = sent.iter().find(is_match).expect("in the journal");
+        endpoints.push(format!(
             "{} {} {}",
             line["src"], line["dest"], line["body"]["type"]
         ));
     }
     assert!(
-        ends.contains(&r#""r" "peer2" "request""#.to_owned()),
-        "{ends:?}"
+        endpoints.contains(&r#""r" "peer2" "request""#.to_owned()),
+        "{endpoints:?}"
     );
     assert!(
-        ends.contains(&r#""peer0" "w" "response""#.to_owned()),
-        "{ends:?}"
+        endpoints.contains(&r#""peer0" "w" "response""#.to_owned()),
+        "{endpoints:?}"
     );
 }
 
 #[test]
-fn a_store_that_is_asked_for_something_else_is_told_so() {
-    let place = place();
+fn wrong_request_path_is_reported_with_hint() {
+    let dir = temp_dir();
     let more = format!(
-        "[workload.write]\ninvoke = {{ method = 'PUT', path = '/store/{{key}}', body = '{{value}}' }}\n{SECOND}"
+        "[workload.write]\ninvoke = {{ method = 'PUT', path = '/store/{{key}}', body = '{{value}}' }}\n{ONE_SECOND_WORKLOAD}"
     );
-    let verdict = run(place.path(), &more, None);
-    let progress = check(&verdict, "progress");
+    let verdict = run(dir.path(), &more, None);
+    let progress = find_check(&verdict, "progress");
     assert_eq!(progress["verdict"], "invalid", "{verdict:#}");
-    let summary = progress["summary"].as_str().expect("a sentence");
+    let summary = progress["summary"].as_str().expect("a summary");
     assert!(summary.starts_with("No write was acknowledged. PUT /store/{key} failed"));
     assert!(summary.contains("status 404"), "{summary}");
     assert!(summary.contains("set it in [workload.write]."), "{summary}");
-    assert_eq!(check(&verdict, "consistency")["verdict"], "unknown");
+    assert_eq!(find_check(&verdict, "consistency")["verdict"], "unknown");
 }
 
 #[test]
-fn a_cut_is_between_a_client_and_a_program_too() {
-    let place = place();
+fn cut_applies_to_client_links() {
+    let dir = temp_dir();
     let more = "[[client]]\nname = 'a'\nto = ['peer0']\n[[client]]\nname = 'b'\nto = ['peer1']\n\
                 [[cut]]\nfrom = 'a'\nto = 'peer0'\n";
-    let verdict = run(place.path(), &format!("{SECOND}{more}"), None);
+    let verdict = run(dir.path(), &format!("{ONE_SECOND_WORKLOAD}{more}"), None);
     assert_eq!(
-        check(&verdict, "consistency")["verdict"],
+        find_check(&verdict, "consistency")["verdict"],
         "valid",
         "{verdict:#}"
     );
     let by_f = &verdict["stats"]["by_f"];
-    // Nobody knows of the writes of the one; its reads say nothing.
+    // The partitioned client's writes are indeterminate, and its reads fail.
     assert!(by_f["write"]["info"].as_u64() > Some(5), "{by_f}");
     assert!(by_f["read"]["fail"].as_u64() > Some(5), "{by_f}");
     assert!(by_f["write"]["ok"].as_u64() > Some(5), "{by_f}");
 }
 
 #[test]
-fn an_interrupted_workload_is_judged_by_what_was_heard() {
-    let place = place();
-    let scenario = place.path().join("scenario.toml");
+fn interrupted_workload_checks_partial_history() {
+    let dir = temp_dir();
+    let scenario = dir.path().join("scenario.toml");
     std::fs::write(
         &scenario,
-        format!("{BASE}\n[workload]\ntime_limit_s = 600\n"),
+        format!("{BASE_SCENARIO}\n[workload]\ntime_limit_s = 600\n"),
     )
     .expect("written");
     let mut command = Command::new(BINARY);
@@ -203,14 +211,14 @@ fn an_interrupted_workload_is_judged_by_what_was_heard() {
         "cluster", "--quiet", "--format", "json", "--bin", BINARY, "--out",
     ]);
     command
-        .arg(place.path().join("run"))
+        .arg(dir.path().join("run"))
         .arg(scenario)
         .args(["--", "node", "quorum-kv"]);
     let process = command
         .stdout(std::process::Stdio::piped())
         .spawn()
         .expect("a process");
-    let history = place.path().join("run/history.jsonl");
+    let history = dir.path().join("run/history.jsonl");
     while std::fs::metadata(&history).map_or(0, |file| file.len()) < 10_000 {
         std::thread::yield_now();
     }
@@ -222,7 +230,7 @@ fn an_interrupted_workload_is_judged_by_what_was_heard() {
         (&Value::Bool(true), &"unknown".into())
     );
     assert_eq!(
-        check(&verdict, "consistency")["verdict"],
+        find_check(&verdict, "consistency")["verdict"],
         "valid",
         "{verdict:#}"
     );

@@ -1,14 +1,15 @@
-//! The adapter for Rafts in Go: a right one is valid and repeats, and each wrong one is caught.
+//! Tests the labrpc adapter for Go Raft implementations. A correct Raft passes deterministically,
+//! and each injected bug is detected.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use super::programs::{Ready, succeed, tool};
-use super::run::{BINARY, run, virtual_time};
-use super::{scratch, skip};
+use super::programs::{Executable, assert_success, find_tool};
+use super::run::{BINARY, check_virtual_time, run};
+use super::{scratch_dir, skip};
 
-const RAFT: [(&str, &str); 2] = [
+const RAFT_SOURCES: [(&str, &str); 2] = [
     ("raft.go", include_str!("labrpc/raft.go")),
     ("calls.go", include_str!("labrpc/calls.go")),
 ];
@@ -23,10 +24,10 @@ const FLAGS: &[&str] = &[
     "--stop-on-violation",
 ];
 
-/// The most seeds that a bug may need.
-const SEEDS: u64 = 40;
+/// The maximum number of seeds to try for each bug.
+const MAX_SEEDS: u64 = 40;
 
-/// Text of the right Raft, what replaces it, and the anomaly that follows.
+/// Bugs to inject, as (original source text, replacement, expected anomaly).
 const BUGS: [(&str, &str, &str); 3] = [
     (
         "args.LastLogIndex >= rf.last()",
@@ -45,45 +46,50 @@ const BUGS: [(&str, &str, &str); 3] = [
     ),
 ];
 
-/// The first two of the three commands, on the right Raft with one replacement.
-fn build(dir: &Path, right: &str, wrong: &str) -> Ready {
+/// Builds the test Raft with `original` replaced by `replacement`, using `splitbrain new labrpc`
+/// and the generated `build.sh`.
+fn build(dir: &Path, original: &str, replacement: &str) -> Executable {
     if dir.exists() {
-        fs::remove_dir_all(dir).expect("the former build is gone");
+        fs::remove_dir_all(dir).expect("failed to remove the previous build");
     }
     let (lab, adapter) = (dir.join("raft1"), dir.join("adapter"));
-    fs::create_dir_all(&lab).expect("a directory");
-    assert!(RAFT.iter().any(|(_, text)| text.contains(right)), "{right}");
-    for (name, text) in RAFT {
-        fs::write(lab.join(name), text.replace(right, wrong)).expect("written");
+    fs::create_dir_all(&lab).expect("failed to create the lab directory");
+    assert!(
+        RAFT_SOURCES.iter().any(|(_, text)| text.contains(original)),
+        "{original}"
+    );
+    for (name, text) in RAFT_SOURCES {
+        fs::write(lab.join(name), text.replace(original, replacement))
+            .expect("failed to write the source");
     }
     let new = ["new", "labrpc", "raft"];
-    succeed(Command::new(BINARY).args(new).arg(&adapter));
-    succeed(Command::new(adapter.join("build.sh")).arg(&lab));
-    Ready {
+    assert_success(Command::new(BINARY).args(new).arg(&adapter));
+    assert_success(Command::new(adapter.join("build.sh")).arg(&lab));
+    Executable {
         bin: adapter.join("node"),
         args: Vec::new(),
     }
 }
 
 fn can_run() -> bool {
-    let found = virtual_time().and_then(|()| tool("go", &["version"]).map(drop));
-    found.map_err(|reason| skip::note(&reason)).is_ok()
+    let available = check_virtual_time().and_then(|()| find_tool("go", &["version"]).map(drop));
+    available.map_err(|reason| skip::report(&reason)).is_ok()
 }
 
 #[test]
-fn a_right_raft_is_valid_and_replays() {
+fn correct_raft_passes_and_replays() {
     if !can_run() {
         return;
     }
-    let dir = scratch("labrpc-right");
-    let mut ready = build(&dir, "", "");
+    let dir = scratch_dir("labrpc-right");
+    let mut executable = build(&dir, "", "");
     for snapshot in ["-snapshot=0", "-snapshot=5"] {
-        ready.args = vec![snapshot.to_owned()];
-        let outcome = run(&ready, FLAGS, 1, &dir.join("run"));
-        assert_eq!(outcome.complaint(), None);
+        executable.args = vec![snapshot.to_owned()];
+        let outcome = run(&executable, FLAGS, 1, &dir.join("run"));
+        assert_eq!(outcome.failure_message(), None);
     }
-    // It fails unless the journal is the same.
-    succeed(
+    // `replay` fails unless it reproduces the journal exactly.
+    assert_success(
         Command::new(BINARY)
             .args(["replay", "run"])
             .current_dir(&dir),
@@ -91,17 +97,17 @@ fn a_right_raft_is_valid_and_replays() {
 }
 
 #[test]
-fn each_wrong_raft_is_caught() {
+fn injected_raft_bugs_are_detected() {
     if !can_run() {
         return;
     }
-    let dir = scratch("labrpc-wrong");
-    for (right, wrong, anomaly) in BUGS {
-        let ready = build(&dir, right, wrong);
-        let is_caught = (1..=SEEDS).any(|seed| {
-            let document = run(&ready, FLAGS, seed, &dir.join("run")).document;
+    let dir = scratch_dir("labrpc-wrong");
+    for (original, replacement, anomaly) in BUGS {
+        let executable = build(&dir, original, replacement);
+        let is_caught = (1..=MAX_SEEDS).any(|seed| {
+            let document = run(&executable, FLAGS, seed, &dir.join("run")).document;
             document["verdict"] == "invalid" && document.to_string().contains(anomaly)
         });
-        assert!(is_caught, "no {anomaly} with `{wrong}`");
+        assert!(is_caught, "no {anomaly} with `{replacement}`");
     }
 }

@@ -1,9 +1,10 @@
-//! Programs in seven languages, the reference nodes and the starters repeat exactly in virtual
-//! time: one seed gives one journal, and another seed another.
+//! Determinism tests for programs in seven languages, the reference nodes and the starter
+//! templates. In virtual time, the same seed must produce the same journal, and a different seed a
+//! different one.
 //!
-//! Each program gossips clocks, random bytes, process ids, addresses and the order of hash maps, so
-//! that nothing which leaks from the machine into a program goes unnoticed. `make exact` repeats
-//! them a thousand times in all.
+//! Each program gossips clock readings, random bytes, process ids, addresses and hash map order, so
+//! that any nondeterminism from the host shows up in the journal. `make exact` repeats the runs a
+//! thousand times in total.
 
 mod labrpc;
 mod programs;
@@ -17,131 +18,139 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use programs::{PROGRAMS, Ready};
-use run::{FAULTS, Outcome, first_difference, run, virtual_time};
+use programs::{Executable, PROGRAMS};
+use run::{FAULT_RUN_FLAGS, RunOutput, check_virtual_time, first_difference, run};
 
-/// Where programs are compiled and runs are recorded, for one test only.
-fn scratch(test: &str) -> PathBuf {
+/// Returns a per-test directory for compiled programs and recorded runs.
+fn scratch_dir(test: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_TARGET_TMPDIR"))
         .join("exact")
         .join(test)
 }
 
-/// Runs twice with one seed and once with another.
-fn check_repeats(ready: &programs::Ready, flags: &[&str], dir: &std::path::Path) -> Vec<String> {
-    let [first, again] = ["first", "again"].map(|name| run(ready, flags, 1, &dir.join(name)));
-    let other = run(ready, flags, 2, &dir.join("other"));
-    let mut complaints: Vec<String> = [&first, &again, &other]
+/// Runs a program twice with one seed and once with another, and returns a message for each problem
+/// found.
+fn check_determinism(
+    program: &programs::Executable,
+    flags: &[&str],
+    dir: &std::path::Path,
+) -> Vec<String> {
+    let [first, second] = ["first", "again"].map(|name| run(program, flags, 1, &dir.join(name)));
+    let other = run(program, flags, 2, &dir.join("other"));
+    let mut failures: Vec<String> = [&first, &second, &other]
         .into_iter()
-        .filter_map(Outcome::complaint)
+        .filter_map(RunOutput::failure_message)
         .collect();
-    if complaints.is_empty() {
-        complaints.extend(first_difference(&first, &again));
+    if failures.is_empty() {
+        failures.extend(first_difference(&first, &second));
         if first.journal_hash() == other.journal_hash() {
-            complaints.push("another seed gives the same journal".to_owned());
-        } else if first.journal_hash() != again.journal_hash() {
-            complaints.push("the journals are the same, their hashes are not".to_owned());
+            failures.push("another seed gives the same journal".to_owned());
+        } else if first.journal_hash() != second.journal_hash() {
+            failures.push("the journals are the same, their hashes are not".to_owned());
         }
     }
-    complaints
+    failures
 }
 
-impl Ready {
-    /// Started by a script, as most nodes on a Java runtime are.
-    fn by_script(self, scratch: &Path) -> Self {
+impl Executable {
+    /// Wraps the program in a shell script, which is how most JVM nodes are started.
+    fn wrap_in_script(self, scratch: &Path) -> Self {
         let bin = scratch.join("node.sh");
         let words = std::iter::once(self.bin.to_string_lossy().into_owned()).chain(self.args);
         let words: Vec<String> = words.map(|word| format!("'{word}'")).collect();
         let script = format!("#!/bin/sh\nexec {}\n", words.join(" "));
         fs::write(&bin, script).expect("a script");
-        let may_run = fs::Permissions::from_mode(0o755);
-        fs::set_permissions(&bin, may_run).expect("it can be executed");
+        let executable = fs::Permissions::from_mode(0o755);
+        fs::set_permissions(&bin, executable).expect("chmod succeeds");
         let args = Vec::new();
         Self { bin, args }
     }
 }
 
-/// Demands that all programs in this language repeat.
-fn programs_repeat(language: &str) {
-    let scratch = scratch(language);
-    let mut complaints = Vec::new();
+/// Asserts that all programs in `language` are deterministic in virtual time.
+fn assert_deterministic(language: &str) {
+    let scratch = scratch_dir(language);
+    let mut failures = Vec::new();
     for program in PROGRAMS.iter().filter(|p| p.language == language) {
-        match virtual_time().and_then(|()| program.prepare(&scratch, false)) {
+        match check_virtual_time().and_then(|()| program.prepare(&scratch, false)) {
             Ok(mut ready) => {
                 if language == "Java" {
-                    ready = ready.by_script(&scratch);
+                    ready = ready.wrap_in_script(&scratch);
                 }
-                let found =
-                    check_repeats(&ready, FAULTS, &scratch.join("runs").join(program.name()));
-                complaints.extend(
+                let found = check_determinism(
+                    &ready,
+                    FAULT_RUN_FLAGS,
+                    &scratch.join("runs").join(program.name()),
+                );
+                failures.extend(
                     found
                         .into_iter()
                         .map(|c| format!("{}: {c}", program.name())),
                 );
             }
-            Err(reason) => skip::note(&reason),
+            Err(reason) => skip::report(&reason),
         }
     }
-    assert!(complaints.is_empty(), "{}", complaints.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
-fn c_repeats() {
-    programs_repeat("C");
+fn c_is_deterministic() {
+    assert_deterministic("C");
 }
 
 #[test]
-fn rust_repeats() {
-    programs_repeat("Rust");
+fn rust_is_deterministic() {
+    assert_deterministic("Rust");
 }
 
 #[test]
-fn python_repeats() {
-    programs_repeat("Python");
+fn python_is_deterministic() {
+    assert_deterministic("Python");
 }
 
 #[test]
-fn go_repeats() {
-    programs_repeat("Go");
+fn go_is_deterministic() {
+    assert_deterministic("Go");
 }
 
 #[test]
-fn node_js_repeats() {
-    programs_repeat("Node.js");
+fn node_js_is_deterministic() {
+    assert_deterministic("Node.js");
 }
 
 #[test]
-fn ruby_repeats() {
-    programs_repeat("Ruby");
+fn ruby_is_deterministic() {
+    assert_deterministic("Ruby");
 }
 
 #[test]
-fn java_repeats() {
-    programs_repeat("Java");
+fn java_is_deterministic() {
+    assert_deterministic("Java");
 }
 
-/// Runtimes have files in fixed places, by the id of their process; and that is the same in all
-/// runs.
+/// The JVM creates files at fixed paths based on its pid, and the virtual pid is the same in every
+/// run.
 #[test]
-fn two_java_programs_at_once_do_not_disturb_each_other() {
-    let scratch = scratch("at-once");
+fn concurrent_java_runs_do_not_interfere() {
+    let scratch = scratch_dir("at-once");
     let java = PROGRAMS.iter().find(|p| p.language == "Java");
     let java = java.expect("a program on a Java runtime");
-    let ready = match virtual_time().and_then(|()| java.prepare(&scratch, false)) {
-        Ok(ready) => ready.by_script(&scratch),
-        Err(reason) => return skip::note(&reason),
+    let ready = match check_virtual_time().and_then(|()| java.prepare(&scratch, false)) {
+        Ok(ready) => ready.wrap_in_script(&scratch),
+        Err(reason) => return skip::report(&reason),
     };
     let flags = ["--workload=broadcast", "--node-count=1", "--time-limit=1"];
     let run = |seed: u64| run(&ready, &flags, seed, &scratch.join(seed.to_string()));
-    let complaints: Vec<String> = std::thread::scope(|scope| {
-        let other = scope.spawn(|| run(2).complaint());
-        let first = run(1).complaint();
+    let failures: Vec<String> = std::thread::scope(|scope| {
+        let other = scope.spawn(|| run(2).failure_message());
+        let first = run(1).failure_message();
         first
             .into_iter()
             .chain(other.join().expect("a run"))
             .collect()
     });
-    assert!(complaints.is_empty(), "{}", complaints.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]

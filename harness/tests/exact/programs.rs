@@ -1,34 +1,35 @@
-//! The programs that must repeat exactly: what they are, and how they are made ready to be run.
+//! The test programs for deterministic replay, and the steps that build them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A broadcast node in `programs/`.
+/// A test program in `programs/` that implements a broadcast node.
 pub(crate) struct Program {
     pub(crate) language: &'static str,
-    /// Its main file, below `programs/`.
+    /// The path of the main file, relative to `programs/`.
     pub(crate) file: &'static str,
     pub(crate) style: &'static str,
-    /// What it uses that is hard to repeat, beside what all of its language have in common.
-    pub(crate) uses: &'static str,
+    /// The sources of nondeterminism that it exercises, beyond those shared by all programs in its
+    /// language.
+    pub(crate) features: &'static str,
 }
 
 const fn program(
     language: &'static str,
     file: &'static str,
     style: &'static str,
-    uses: &'static str,
+    features: &'static str,
 ) -> Program {
     Program {
         language,
         file,
         style,
-        uses,
+        features,
     }
 }
 
-/// All of them, by language.
+/// All test programs, grouped by language.
 pub(crate) const PROGRAMS: &[Program] = &[
     program("C", "c/poll.c", "loop", "`poll` with a timeout"),
     program(
@@ -124,14 +125,14 @@ pub(crate) const PROGRAMS: &[Program] = &[
     ),
 ];
 
-/// A program that can be started.
-pub(crate) struct Ready {
+/// The binary and arguments that start a built program.
+pub(crate) struct Executable {
     pub(crate) bin: PathBuf,
     pub(crate) args: Vec<String>,
 }
 
 impl Program {
-    /// Its name in tables: the file without its ending.
+    /// Returns the name shown in tables: the file path without its extension.
     pub(crate) fn name(&self) -> &'static str {
         self.file.split('.').next().unwrap_or(self.file)
     }
@@ -144,37 +145,50 @@ impl Program {
         self.name().rsplit('/').next().unwrap_or(self.file)
     }
 
-    /// Copies and compiles it below `scratch`, or says what is missing. Interpreters are started
-    /// themselves: what stands in PATH may be a wrapper script, which takes longer to start.
-    pub(crate) fn prepare(&self, scratch: &Path, quiet: bool) -> Result<Ready, String> {
-        let copy = scratch.join(self.dir());
-        copy_dir(&programs().join(self.dir()), &copy);
+    /// Copies the program into `scratch` and compiles it if necessary.
+    ///
+    /// Interpreters are resolved to their real path, because `PATH` may hold a wrapper script that
+    /// is slow to start.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if the language's toolchain is unavailable.
+    pub(crate) fn prepare(&self, scratch: &Path, quiet: bool) -> Result<Executable, String> {
+        let build_dir = scratch.join(self.dir());
+        copy_dir(&programs_dir().join(self.dir()), &build_dir);
         let (bin, mut args) = match self.language {
-            "C" => (self.compile_c(&copy)?, vec![]),
+            "C" => (self.compile_c(&build_dir)?, vec![]),
             "Rust" => (self.compile_rust(), vec![]),
-            "Go" => (self.compile_go(&copy)?, vec![]),
-            "Java" => self.compile_java(&copy)?,
-            "Python" => self.script("python3", "import sys; print(sys.executable)", &copy)?,
-            "Node.js" => self.script("node", "console.log(process.execPath)", &copy)?,
-            _ => self.script("ruby", "puts RbConfig.ruby", &copy)?,
+            "Go" => (self.compile_go(&build_dir)?, vec![]),
+            "Java" => self.compile_java(&build_dir)?,
+            "Python" => self.interpreter_command(
+                "python3",
+                "import sys; print(sys.executable)",
+                &build_dir,
+            )?,
+            "Node.js" => {
+                self.interpreter_command("node", "console.log(process.execPath)", &build_dir)?
+            }
+            _ => self.interpreter_command("ruby", "puts RbConfig.ruby", &build_dir)?,
         };
         args.extend(quiet.then(|| "quiet".to_owned()));
-        Ok(Ready { bin, args })
+        Ok(Executable { bin, args })
     }
 
-    fn compile_c(&self, copy: &Path) -> Result<PathBuf, String> {
+    fn compile_c(&self, build_dir: &Path) -> Result<PathBuf, String> {
         let main = format!("{}.c", self.stem());
         let cc = ["-O2", "-pthread", "-D_GNU_SOURCE", "-o", self.stem(), &main];
-        succeed(
-            tool("cc", &["--version"])?
+        assert_success(
+            find_tool("cc", &["--version"])?
                 .args(cc)
                 .args(["node.c", "chance.c"])
-                .current_dir(copy),
+                .current_dir(build_dir),
         );
-        Ok(copy.join(self.stem()))
+        Ok(build_dir.join(self.stem()))
     }
 
-    /// A crate of this workspace: its dependencies are locked with all others.
+    /// Builds the program as a member of this workspace, so that `Cargo.lock` pins its
+    /// dependencies.
     fn compile_rust(&self) -> PathBuf {
         let mut build = Command::new(env!("CARGO"));
         build.args([
@@ -185,95 +199,98 @@ impl Program {
             "exact-programs",
         ]);
         build.args((!cfg!(debug_assertions)).then_some("--release"));
-        succeed(build.current_dir(env!("CARGO_MANIFEST_DIR")));
+        assert_success(build.current_dir(env!("CARGO_MANIFEST_DIR")));
         let name = format!("rust-{}", self.stem().replace('_', "-"));
         Path::new(env!("CARGO_BIN_EXE_splitbrain")).with_file_name(name)
     }
 
-    fn compile_go(&self, copy: &Path) -> Result<PathBuf, String> {
+    fn compile_go(&self, build_dir: &Path) -> Result<PathBuf, String> {
         let package = format!("./{}", self.stem());
         let output = format!("{}.bin", self.stem());
-        let mut go = tool("go", &["version"])?;
-        // The copy lies below a repository that is not its own.
+        let mut go = find_tool("go", &["version"])?;
+        // The build directory is inside an unrelated repository, so disable VCS stamping.
         go.env("GOFLAGS", "-buildvcs=false");
-        succeed(
+        assert_success(
             go.args(["build", "-o", &output, &package])
-                .current_dir(copy),
+                .current_dir(build_dir),
         );
-        Ok(copy.join(output))
+        Ok(build_dir.join(output))
     }
 
-    fn compile_java(&self, copy: &Path) -> Result<(PathBuf, Vec<String>), String> {
+    fn compile_java(&self, build_dir: &Path) -> Result<(PathBuf, Vec<String>), String> {
         let sources = [format!("{}.java", self.stem())];
-        let mut javac = tool("javac", &["-version"])?;
-        succeed(
+        let mut javac = find_tool("javac", &["-version"])?;
+        assert_success(
             javac
                 .args(sources)
                 .args(["Node.java", "Chance.java"])
-                .current_dir(copy),
+                .current_dir(build_dir),
         );
-        let said = Command::new("java")
+        let output = Command::new("java")
             .args(["-XshowSettings:properties", "-version"])
             .output();
-        let said = String::from_utf8_lossy(&said.expect("java starts").stderr).into_owned();
-        let home = said
+        let settings =
+            String::from_utf8_lossy(&output.expect("failed to run java").stderr).into_owned();
+        let home = settings
             .lines()
             .find_map(|line| line.trim().strip_prefix("java.home = "));
         let java = Path::new(home.ok_or("cannot determine the path of java")?).join("bin/java");
-        let class_path = copy.to_string_lossy().into_owned();
+        let class_path = build_dir.to_string_lossy().into_owned();
         Ok((
             java,
             vec!["-cp".to_owned(), class_path, self.stem().to_owned()],
         ))
     }
 
-    fn script(
+    fn interpreter_command(
         &self,
         name: &str,
-        own_path: &str,
-        copy: &Path,
+        print_path_code: &str,
+        build_dir: &Path,
     ) -> Result<(PathBuf, Vec<String>), String> {
         let flag = if name == "python3" { "-c" } else { "-e" };
-        let asked = tool(name, &["--version"])?.args([flag, own_path]).output();
-        let path = asked
+        let output = find_tool(name, &["--version"])?
+            .args([flag, print_path_code])
+            .output();
+        let path = output
             .ok()
             .and_then(|out| String::from_utf8(out.stdout).ok());
         let path = path.ok_or_else(|| format!("cannot determine the path of {name}"))?;
-        let script = copy.join(self.file.rsplit('/').next().unwrap_or(self.file));
+        let script = build_dir.join(self.file.rsplit('/').next().unwrap_or(self.file));
         let script = script.to_string_lossy().into_owned();
         Ok((path.trim().into(), vec![script]))
     }
 }
 
-fn programs() -> PathBuf {
+fn programs_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/exact/programs")
 }
 
-/// The tool, if it is there and answers.
-pub(crate) fn tool(name: &str, version: &[&str]) -> Result<Command, String> {
-    let answer = Command::new(name).args(version).output();
-    let works = answer.is_ok_and(|output| output.status.success());
+/// Returns a command for the tool `name`, or an error if running it with `version_args` fails.
+pub(crate) fn find_tool(name: &str, version_args: &[&str]) -> Result<Command, String> {
+    let result = Command::new(name).args(version_args).output();
+    let works = result.is_ok_and(|output| output.status.success());
     works
         .then(|| Command::new(name))
         .ok_or_else(|| format!("{name} is not installed"))
 }
 
-/// Runs a command that must not fail.
-pub(crate) fn succeed(command: &mut Command) {
-    let output = command.output().expect("the tool starts");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{command:?}: {said}");
+/// Runs `command` and panics with its stderr if it fails.
+pub(crate) fn assert_success(command: &mut Command) {
+    let output = command.output().expect("failed to run the command");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}: {stderr}");
 }
 
 fn copy_dir(from: &Path, to: &Path) {
-    fs::create_dir_all(to).expect("a directory");
-    for entry in fs::read_dir(from).expect("the programs") {
-        let path = entry.expect("an entry").path();
-        let copy = to.join(path.file_name().expect("a name"));
+    fs::create_dir_all(to).expect("failed to create the target directory");
+    for entry in fs::read_dir(from).expect("failed to list the source directory") {
+        let path = entry.expect("failed to read a directory entry").path();
+        let copy = to.join(path.file_name().expect("directory entries have a name"));
         if path.is_dir() {
             copy_dir(&path, &copy);
         } else {
-            fs::copy(&path, &copy).expect("a copy");
+            fs::copy(&path, &copy).expect("failed to copy a file");
         }
     }
 }

@@ -1,121 +1,132 @@
-//! A thousand repeats over all programs, half of them while other processes want the processor.
-//! The table of languages in the documentation is made from it.
+//! Stress-tests determinism with about a thousand runs across all programs, half of them under CPU
+//! load. The results feed the language table in the documentation.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use super::programs::{PROGRAMS, Program, Ready};
-use super::run::{FAULTS, Outcome, first_difference, run, virtual_time};
-use super::table::{Measured, Row};
-use super::{scratch, skip};
+use super::programs::{Executable, PROGRAMS, Program};
+use super::run::{FAULT_RUN_FLAGS, RunOutput, check_virtual_time, first_difference, run};
+use super::table::{Measurements, Row};
+use super::{scratch_dir, skip};
 
-/// A quiet minute of three nodes, for the time it takes.
-const MINUTE: &[&str] = &[
+/// Flags for timing one virtual minute of three mostly idle nodes.
+const IDLE_MINUTE_FLAGS: &[&str] = &[
     "--workload=broadcast",
     "--node-count=3",
     "--rate=1",
     "--time-limit=60",
 ];
 
-/// What the table in the documentation is made from.
-const DATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/exact/measured.json");
+/// The measurements from which the documentation's table is generated.
+const MEASUREMENTS_PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/exact/measured.json");
 
 #[test]
 #[ignore = "takes minutes; `make exact` runs it"]
-fn a_thousand_repeats() {
-    let Some(repeats) = variable("REPEATS") else {
-        return skip::note("it takes minutes, and `make exact` does it");
+fn a_thousand_repeats_are_identical() {
+    let Some(repeats) = env_var("REPEATS") else {
+        return skip::report("it takes minutes, and `make exact` does it");
     };
     let repeats = repeats.parse().expect("REPEATS is a number");
-    let mut measured = Measured {
-        machine: variable("MACHINE").unwrap_or_default(),
-        date: variable("DATE").unwrap_or_default(),
+    let mut measurements = Measurements {
+        machine: env_var("MACHINE").unwrap_or_default(),
+        date: env_var("DATE").unwrap_or_default(),
         rows: Vec::new(),
     };
-    let mut complaints = Vec::new();
+    let mut failures = Vec::new();
     for program in PROGRAMS {
-        match row(program, repeats, &mut complaints) {
+        match measure_program(program, repeats, &mut failures) {
             Ok(row) => {
-                eprintln!("{}", row.line());
-                measured.rows.push(row);
+                eprintln!("{}", row.to_markdown());
+                measurements.rows.push(row);
             }
-            Err(reason) => skip::note(&format!("{}: {reason}", program.name())),
+            Err(reason) => skip::report(&format!("{}: {reason}", program.name())),
         }
     }
-    eprintln!("\n{}", measured.page());
-    assert!(complaints.is_empty(), "{}", complaints.join("\n"));
-    if variable("UPDATE_DOCS").is_some() {
-        let text = serde_json::to_string_pretty(&measured).expect("plain data");
-        std::fs::write(DATA, text + "\n").expect("the data are written");
+    eprintln!("\n{}", measurements.to_markdown());
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    if env_var("UPDATE_DOCS").is_some() {
+        let text =
+            serde_json::to_string_pretty(&measurements).expect("measurements are serializable");
+        std::fs::write(MEASUREMENTS_PATH, text + "\n").expect("failed to write the measurements");
     }
 }
 
-fn variable(name: &str) -> Option<String> {
+fn env_var(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// Repeats one program so often.
-fn row(program: &Program, repeats: usize, complaints: &mut Vec<String>) -> Result<Row, String> {
-    let scratch = scratch("repeats");
-    virtual_time()?;
-    let ready = program.prepare(&scratch, false)?;
+/// Runs `program` `repeats` times with one seed and returns its table row. Appends any divergence
+/// to `failures`.
+fn measure_program(
+    program: &Program,
+    repeats: usize,
+    failures: &mut Vec<String>,
+) -> Result<Row, String> {
+    let scratch = scratch_dir("repeats");
+    check_virtual_time()?;
+    let executable = program.prepare(&scratch, false)?;
     let quiet = program.prepare(&scratch, true)?;
     let dir = scratch.join("runs").join(program.name());
 
-    let first = run(&ready, FAULTS, 1, &dir.join("first"));
+    let first = run(&executable, FAULT_RUN_FLAGS, 1, &dir.join("first"));
     let mut journals = BTreeMap::from([(first.journal_hash().to_owned(), 1)]);
-    let mut level = first.level().to_owned();
+    let mut level = first.determinism().to_owned();
     let mut wall_ms = vec![first.wall_ms];
-    complaints.extend(
+    failures.extend(
         first
-            .complaint()
+            .failure_message()
             .map(|c| format!("{}: {c}", program.name())),
     );
-    let mut hogs = None;
+    let mut load = None;
     for number in 1..repeats {
         if number == repeats / 2 {
-            hogs = Some(Hogs::start());
+            load = Some(CpuLoad::start());
         }
-        let again = run(&ready, FAULTS, 1, &dir.join("again"));
-        if hogs.is_none() {
-            wall_ms.push(again.wall_ms);
+        let rerun = run(&executable, FAULT_RUN_FLAGS, 1, &dir.join("again"));
+        if load.is_none() {
+            wall_ms.push(rerun.wall_ms);
         }
-        again.level().clone_into(&mut level);
-        let seen = journals.entry(again.journal_hash().to_owned()).or_insert(0);
+        rerun.determinism().clone_into(&mut level);
+        let seen = journals.entry(rerun.journal_hash().to_owned()).or_insert(0);
         *seen += 1;
         if *seen == 1 {
-            complaints.push(divergence(program, number, &first, &again));
+            failures.push(describe_divergence(program, number, &first, &rerun));
         }
     }
-    drop(hogs);
+    drop(load);
     Ok(Row {
         language: program.language.to_owned(),
         program: program.name().to_owned(),
         style: program.style.to_owned(),
-        uses: program.uses.to_owned(),
+        uses: program.features.to_owned(),
         repeats,
         journals: journals.len(),
         level,
         wall_ms: median(wall_ms),
-        minute_ms: minute_ms(&quiet, &dir),
+        minute_ms: measure_idle_minute_ms(&quiet, &dir),
     })
 }
 
-fn divergence(program: &Program, number: usize, first: &Outcome, again: &Outcome) -> String {
+fn describe_divergence(
+    program: &Program,
+    number: usize,
+    first: &RunOutput,
+    rerun: &RunOutput,
+) -> String {
     let name = program.name();
-    let difference = first_difference(first, again).unwrap_or_default();
+    let difference = first_difference(first, rerun).unwrap_or_default();
     format!(
-        "{name}, repeat {number} ({}): {difference}{again}",
-        again.level()
+        "{name}, repeat {number} ({}): {difference}{rerun}",
+        rerun.determinism()
     )
 }
 
-/// The median of three.
-fn minute_ms(quiet: &Ready, dir: &Path) -> f64 {
+/// Returns the median wall-clock time of three idle one-minute runs.
+fn measure_idle_minute_ms(quiet: &Executable, dir: &Path) -> f64 {
     median(
         (0..3)
-            .map(|_| run(quiet, MINUTE, 1, &dir.join("minute")).wall_ms)
+            .map(|_| run(quiet, IDLE_MINUTE_FLAGS, 1, &dir.join("minute")).wall_ms)
             .collect(),
     )
 }
@@ -125,22 +136,22 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// Processes that want a processor all the time, more of them than there are processors.
-struct Hogs(Vec<Child>);
+/// Busy-looping processes, one more than there are CPUs. They are killed on drop.
+struct CpuLoad(Vec<Child>);
 
-impl Hogs {
+impl CpuLoad {
     fn start() -> Self {
         let cpus = std::thread::available_parallelism().map_or(2, usize::from);
         let hog = |_| {
             let mut sh = Command::new("sh");
             sh.args(["-c", "while :; do :; done"]).stdin(Stdio::null());
-            sh.spawn().expect("sh starts")
+            sh.spawn().expect("failed to spawn sh")
         };
         Self((0..=cpus).map(hog).collect())
     }
 }
 
-impl Drop for Hogs {
+impl Drop for CpuLoad {
     fn drop(&mut self) {
         for hog in &mut self.0 {
             let _ = hog.kill();

@@ -1,4 +1,4 @@
-//! What ships with Splitbrain repeats as well: the reference nodes and the starters.
+//! Checks that the bundled reference nodes and starter programs run deterministically.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -6,24 +6,24 @@ use std::process::Command;
 use nodes::NODES;
 use nodes::starters::{LANGUAGES, Language};
 
-use super::programs::{Ready, succeed, tool};
-use super::run::{BINARY, first_difference, run, virtual_time};
-use super::{check_repeats, scratch, skip};
+use super::programs::{Executable, assert_success, find_tool};
+use super::run::{BINARY, check_virtual_time, first_difference, run};
+use super::{check_determinism, scratch_dir, skip};
 
-const SHORT: &[&str] = &["--node-count=3", "--rate=20", "--time-limit=5"];
+const SHORT_RUN_FLAGS: &[&str] = &["--node-count=3", "--rate=20", "--time-limit=5"];
 
-fn flags<'a>(workload: &'a str, more: &[&'a str]) -> Vec<&'a str> {
-    [&["--workload", workload], SHORT, more].concat()
+fn flags<'a>(workload: &'a str, extra: &[&'a str]) -> Vec<&'a str> {
+    [&["--workload", workload], SHORT_RUN_FLAGS, extra].concat()
 }
 
 #[test]
-fn reference_nodes_repeat() {
-    if let Err(reason) = virtual_time() {
-        return skip::note(&reason);
+fn reference_nodes_are_deterministic() {
+    if let Err(reason) = check_virtual_time() {
+        return skip::report(&reason);
     }
-    let mut complaints = Vec::new();
+    let mut failures = Vec::new();
     for node in NODES {
-        let ready = Ready {
+        let executable = Executable {
             bin: BINARY.into(),
             args: vec!["node".to_owned(), node.name.to_owned()],
         };
@@ -31,32 +31,36 @@ fn reference_nodes_repeat() {
             "--nemesis=partition,loss,kill,pause",
             "--nemesis-interval=1",
         ];
-        // No program is valid by this check as long as it does not look for cycles.
+        // The isolation check does not search for cycles yet, so it cannot return a valid verdict.
         let without = node
             .name
             .starts_with("txn-")
             .then_some("--without=isolation");
         let faults = [&faults[..], without.as_slice()].concat();
-        let dir = scratch("nodes").join(node.name);
-        let found = check_repeats(&ready, &flags(node.name, &faults), &dir);
-        complaints.extend(found.into_iter().map(|c| format!("{}: {c}", node.name)));
+        let dir = scratch_dir("nodes").join(node.name);
+        let node_failures = check_determinism(&executable, &flags(node.name, &faults), &dir);
+        failures.extend(
+            node_failures
+                .into_iter()
+                .map(|c| format!("{}: {c}", node.name)),
+        );
     }
-    assert!(complaints.is_empty(), "{}", complaints.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
-fn starters_repeat() {
-    if let Err(reason) = virtual_time() {
-        return skip::note(&reason);
+fn starters_are_deterministic() {
+    if let Err(reason) = check_virtual_time() {
+        return skip::report(&reason);
     }
-    let root = scratch("starters");
-    // What was written there by an earlier run would stop `splitbrain new`.
+    let root = scratch_dir("starters");
+    // `splitbrain new` refuses to overwrite files left by an earlier run.
     if root.exists() {
-        std::fs::remove_dir_all(&root).expect("earlier starters are gone");
+        std::fs::remove_dir_all(&root).expect("failed to remove the previous starters");
     }
-    let mut complaints = Vec::new();
+    let mut failures = Vec::new();
     for language in LANGUAGES {
-        // They differ in comments only, so that compiled ones need not all be built.
+        // A language's starters differ only in comments, so build just one if it needs compiling.
         let all = if language.build.is_none() {
             NODES
         } else {
@@ -65,54 +69,57 @@ fn starters_repeat() {
         for workload in all {
             let name = workload.name;
             let dir = root.join(format!("{}-{name}", language.name));
-            match started(language, name, &dir) {
-                Ok(bin) => complaints.extend(differs(&bin, name, &dir)),
-                Err(reason) => skip::note(&format!("{}: {reason}", language.name)),
+            match build_starter(language, name, &dir) {
+                Ok(bin) => failures.extend(find_divergence(&bin, name, &dir)),
+                Err(reason) => skip::report(&format!("{}: {reason}", language.name)),
             }
         }
     }
-    assert!(complaints.is_empty(), "{}", complaints.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// Writes a starter and builds it.
-fn started(language: &Language, workload: &str, dir: &Path) -> Result<PathBuf, String> {
+/// Generates a starter in `dir`, builds it, and returns the path of its executable.
+fn build_starter(language: &Language, workload: &str, dir: &Path) -> Result<PathBuf, String> {
     let needed = match language.name {
         "python" => ("python3", "--version"),
         "javascript" => ("node", "--version"),
         "go" => ("go", "version"),
         _ => ("cargo", "--version"),
     };
-    tool(needed.0, &[needed.1])?;
-    succeed(
+    find_tool(needed.0, &[needed.1])?;
+    assert_success(
         Command::new(BINARY)
             .args(["new", language.name, workload])
             .arg(dir),
     );
     if let Some(build) = language.build {
         let mut command = Command::new("sh");
-        // Its packages are those of this workspace, which are here.
+        // The starter's dependencies are also this workspace's, so they are available offline.
         command
             .env("CARGO_NET_OFFLINE", "true")
             .env("GOFLAGS", "-buildvcs=false");
-        succeed(command.args(["-c", build]).current_dir(dir));
+        assert_success(command.args(["-c", build]).current_dir(dir));
     }
     Ok(dir.join(language.bin))
 }
 
-/// A starter refuses everything but `init`, so its runs cannot be valid; they repeat all the same.
-fn differs(bin: &Path, workload: &str, dir: &Path) -> Option<String> {
-    let ready = Ready {
+/// Runs a starter twice and returns a failure message if it is not deterministic.
+///
+/// The verdict is ignored, because a starter rejects every request except `init`.
+fn find_divergence(bin: &Path, workload: &str, dir: &Path) -> Option<String> {
+    let executable = Executable {
         bin: bin.to_owned(),
         args: Vec::new(),
     };
     let flags = flags(workload, &[]);
-    let [first, again] = ["first", "again"].map(|name| run(&ready, &flags, 1, &dir.join(name)));
-    let named = |what: &str| Some(format!("{}: {what}", bin.display()));
-    if first.level() != "exact" {
-        return named(&first.to_string());
+    let [first, rerun] =
+        ["first", "again"].map(|name| run(&executable, &flags, 1, &dir.join(name)));
+    let failure = |message: &str| Some(format!("{}: {message}", bin.display()));
+    if first.determinism() != "exact" {
+        return failure(&first.to_string());
     }
-    if first.journal_hash() != again.journal_hash() {
-        return named(&first_difference(&first, &again).unwrap_or_default());
+    if first.journal_hash() != rerun.journal_hash() {
+        return failure(&first_difference(&first, &rerun).unwrap_or_default());
     }
     None
 }

@@ -1,4 +1,5 @@
-//! Campaigns: what they find, and that neither shards, nor jobs, nor kills change it.
+//! Tests that campaigns find bugs, and that sharding, parallel jobs and kills do not change their
+//! results.
 
 use std::collections::BTreeSet;
 use std::process::Stdio;
@@ -6,12 +7,13 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::desk::Desk;
+use super::desk::TestEnv;
 
-/// A right and a wrong counter, with these keys in `[campaign]`.
-fn counters(head: &str) -> String {
+/// Returns a campaign file with a correct and a buggy counter. `settings` is inserted into
+/// `[campaign]`.
+fn counter_campaign(settings: &str) -> String {
     format!(
-        "[campaign]\nname = 'c'\n{head}\n\
+        "[campaign]\nname = 'c'\n{settings}\n\
          [[program]]\nname = 'right'\nbin = 'splitbrain'\nargs = ['node', 'g-counter']\n\
          [[program]]\nname = 'wrong'\nbin = 'splitbrain'\n\
          args = ['node', 'g-counter', '--bug', 'local-only']\n\
@@ -20,9 +22,9 @@ fn counters(head: &str) -> String {
     )
 }
 
-/// The id, verdict and journal of each run that has a record.
-fn records(desk: &Desk, dir: &str) -> BTreeSet<String> {
-    let text = desk.text(&format!("cat {dir}/results.jsonl"));
+/// Returns the ID, verdict and journal hash of each run in the campaign's `results.jsonl`.
+fn records(env: &TestEnv, dir: &str) -> BTreeSet<String> {
+    let text = env.stdout(&format!("cat {dir}/results.jsonl"));
     let all = text
         .lines()
         .filter_map(|line| serde_json::from_str::<Value>(line).ok());
@@ -31,114 +33,119 @@ fn records(desk: &Desk, dir: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn the_pages_about_campaigns_and_results_are_true() {
+fn campaign_and_results_docs_hold_true() {
     for page in ["how-to/run-campaigns.md", "how-to/browse-results.md"] {
-        let Some(desk) = Desk::new() else { return };
-        desk.follow(page);
+        let Some(env) = TestEnv::new() else { return };
+        env.check_doc_page(page);
     }
 }
 
-/// Most bugs show with the first seed, so only the others get all the seeds of the file.
+/// The first seed finds most bugs, so only the remaining bugs are retried with all seeds.
 #[test]
 #[ignore = "takes a minute; `make test` runs it"]
-fn a_campaign_over_the_zoo_finds_every_bug() {
-    let Some(desk) = Desk::new() else { return };
+fn zoo_campaign_finds_every_bug() {
+    let Some(env) = TestEnv::new() else { return };
     let nodes = nodes::NODES.iter().filter(|node| node.name != "raft");
     let workloads = nodes.map(|node| workloads::workload_by_name(node.name).expect("a workload"));
-    let mut escaped: Vec<_> = workloads.flat_map(|workload| &workload.bugs).collect();
-    let whole = desk.text("cat $ROOT/nodes/zoo.toml");
-    let mut file = whole.replace("seeds = 8", "seeds = 1");
+    let mut undetected: Vec<_> = workloads.flat_map(|workload| &workload.bugs).collect();
+    let full_campaign = env.stdout("cat $ROOT/nodes/zoo.toml");
+    let mut file = full_campaign.replace("seeds = 8", "seeds = 1");
     for name in ["first", "others"] {
-        desk.write("zoo.toml", &file);
-        let found = desk.json(&format!("campaign zoo.toml --out {name}"));
-        assert_eq!(found["void"], false, "{}", found["summary"]);
-        let cells = found["cells"].as_array().expect("cells");
-        escaped.retain(|bug| {
+        env.write("zoo.toml", &file);
+        let report = env.run_json(&format!("campaign zoo.toml --out {name}"));
+        assert_eq!(report["void"], false, "{}", report["summary"]);
+        let cells = report["cells"].as_array().expect("cells");
+        undetected.retain(|bug| {
             let names = [bug.name.to_owned(), format!("{}-{}", bug.node, bug.name)];
-            let mut own = cells.iter().filter(|cell| {
+            let mut bug_cells = cells.iter().filter(|cell| {
                 cell["workload"] == bug.node && names.iter().any(|name| cell["program"] == **name)
             });
-            !own.any(|cell| cell["verdict"] == "invalid")
+            !bug_cells.any(|cell| cell["verdict"] == "invalid")
         });
-        file = whole.replace("zoo = true", "shrink = false");
-        for workloads::Bug { node, name, .. } in &escaped {
+        file = full_campaign.replace("zoo = true", "shrink = false");
+        for workloads::Bug { node, name, .. } in &undetected {
             file += &format!(
                 "[[program]]\nname = '{node}-{name}'\nbin = 'splitbrain'\nworkloads = ['{node}']\n\
                  args = ['node', '{node}', '--bug', '{name}']\n"
             );
         }
     }
-    assert!(escaped.is_empty(), "{escaped:?}");
+    assert!(undetected.is_empty(), "{undetected:?}");
 }
 
-/// As many kills as `KILLS` says; every other one hits the workers too.
+/// Kills the campaign `$KILLS` times (default 10). Every second kill also targets the workers.
 #[test]
-fn kills_lose_nothing_and_a_crowd_changes_nothing() {
-    let Some(desk) = Desk::new() else { return };
-    desk.write("c.toml", &counters("seeds = 12"));
-    let alone = desk.json("campaign c.toml --jobs 1 --out alone");
-    let kills: u64 = std::env::var("KILLS").map_or(10, |kills| kills.parse().expect("a number"));
+fn killed_parallel_campaign_resumes_with_same_results() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write("c.toml", &counter_campaign("seeds = 12"));
+    let serial = env.run_json("campaign c.toml --jobs 1 --out alone");
+    let kills: u64 = std::env::var("KILLS").map_or(10, |kills| kills.parse().expect("bad KILLS"));
     for round in 0..kills / 5 {
         let (dir, mut done) = (format!("runs/{round}"), BTreeSet::new());
         let args = format!("campaign c.toml --jobs 3 --out {dir}");
         for trial in round * 5..(round + 1) * 5 {
-            let mut command = desk.command(&format!("exec splitbrain {args}"));
+            let mut command = env.command(&format!("exec splitbrain {args}"));
             let mut harness = command
                 .stdout(Stdio::null())
                 .stderr(Stdio::null())
                 .spawn()
-                .expect("started");
+                .expect("failed to spawn the campaign");
             #[expect(
                 clippy::disallowed_methods,
-                reason = "picks a moment, waits for nothing"
+                reason = "the sleep varies the time of the kill and is not for synchronization"
             )]
             std::thread::sleep(Duration::from_micros(trial * 61_803 % 200_000));
             let workers = format!("$(cat /proc/{0}/task/{0}/children)", harness.id());
-            desk.shell(&format!(
+            env.run_shell(&format!(
                 "kill -9 {} {}",
                 harness.id(),
                 if trial % 2 == 0 { "" } else { &workers }
             ));
-            harness.wait().expect("killed");
-            let before = std::mem::replace(&mut done, records(&desk, &dir));
+            harness.wait().expect("failed to wait for the campaign");
+            let before = std::mem::replace(&mut done, records(&env, &dir));
             assert!(done.is_superset(&before), "trial {trial}");
-            let listed = desk.json("list runs")["count"].as_u64().expect("a count");
-            let counted = desk.text("cat runs/*/results.jsonl | grep -c '\"cell\":[01],'");
+            let listed = env.run_json("list runs")["count"]
+                .as_u64()
+                .expect("a count");
+            let counted = env.stdout("cat runs/*/results.jsonl | grep -c '\"cell\":[01],'");
             assert_eq!(listed.to_string(), counted.trim(), "trial {trial}");
         }
-        assert_eq!(desk.json(&args), alone);
-        assert_eq!(records(&desk, &dir), records(&desk, "alone"));
+        assert_eq!(env.run_json(&args), serial);
+        assert_eq!(records(&env, &dir), records(&env, "alone"));
     }
 }
 
 #[test]
-fn a_budget_in_time_leaves_runs_out_and_changes_none() {
-    let Some(desk) = Desk::new() else { return };
-    desk.write("timed.toml", &counters("minutes = 0.01"));
-    desk.assert_prints(
+fn time_budget_omits_runs_without_changing_them() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write("timed.toml", &counter_campaign("minutes = 0.01"));
+    env.assert_prints(
         "splitbrain campaign timed.toml --out timed",
         "missing runs:",
     );
-    let timed = desk.json("report timed");
-    let most = [0, 1]
+    let timed = env.run_json("report timed");
+    let max_runs = [0, 1]
         .map(|cell| timed["cells"][cell]["runs"].as_u64().expect("runs"))
         .into_iter()
         .fold(1, u64::max);
-    desk.write("all.toml", &counters(&format!("seeds = {most}")));
-    desk.json("campaign all.toml --out all");
-    assert!(records(&desk, "all").is_superset(&records(&desk, "timed")));
-    desk.assert_prints(
+    env.write(
+        "all.toml",
+        &counter_campaign(&format!("seeds = {max_runs}")),
+    );
+    env.run_json("campaign all.toml --out all");
+    assert!(records(&env, "all").is_superset(&records(&env, "timed")));
+    env.assert_prints(
         "splitbrain merge all timed; echo $?",
         "has a different plan ... 65",
     );
 }
 
 #[test]
-fn controls_do_not_count_but_can_make_it_void() {
-    let Some(desk) = Desk::in_any_time() else {
+fn controls_are_not_counted_but_can_void_campaign() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    for (head, expected) in [
+    for (settings, expected) in [
         (
             "must_fail = 'wrong'",
             "PASS: 0 of 2 runs failed. ... exit 0",
@@ -156,61 +163,66 @@ fn controls_do_not_count_but_can_make_it_void() {
             "PASS: 2 of 4 runs failed. ... exit 0",
         ),
     ] {
-        desk.write("c.toml", &counters(&format!("seeds = 2\n{head}")));
-        desk.assert_prints("splitbrain campaign c.toml; echo exit $?", expected);
+        env.write(
+            "c.toml",
+            &counter_campaign(&format!("seeds = 2\n{settings}")),
+        );
+        env.assert_prints("splitbrain campaign c.toml; echo exit $?", expected);
     }
 }
 
 #[test]
-fn a_solid_failure_is_shrunk_and_a_flaky_one_is_named() {
-    let Some(desk) = Desk::new() else { return };
+fn shrinks_reproducible_failure_and_flags_flaky_one() {
+    let Some(env) = TestEnv::new() else { return };
     let once = format!(
         "#!/bin/sh\nmkdir {} && exit 1\nexec splitbrain node g-counter\n",
-        desk.file("once").display()
+        env.file_path("once").display()
     );
-    desk.write("once.sh", &once);
-    desk.write(
+    env.write("once.sh", &once);
+    env.write(
         "c.toml",
-        &counters("seeds = 1\nshrink = true\n[[program]]\nname = 'once'\nbin = './once.sh'"),
+        &counter_campaign(
+            "seeds = 1\nshrink = true\n[[program]]\nname = 'once'\nbin = './once.sh'",
+        ),
     );
-    let cells = desk.json("campaign c.toml --sandbox off --out c")["cells"].take();
+    let cells = env.run_json("campaign c.toml --sandbox off --out c")["cells"].take();
     assert_eq!(
         [0, 1, 2].map(|at| format!("{} {}", cells[at]["invalid"], cells[at]["flaky"])),
         ["1 1", "0 0", "1 0"]
     );
-    desk.assert_prints(
+    env.assert_prints(
         "splitbrain replay c/runs/*-shrunk",
         "The replay is identical",
     );
 }
 
 #[test]
-fn the_commands_for_gitlab_shard_and_merge() {
-    let Some(desk) = Desk::in_any_time() else {
+fn gitlab_template_shards_and_merges() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    desk.write("c.toml", &counters("seeds = 2"));
+    env.write("c.toml", &counter_campaign("seeds = 2"));
     let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
         job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }
         job campaign 1; job campaign 2; job merge; cat junit.xml";
-    desk.assert_prints(script, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
+    env.assert_prints(script, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
 }
 
 #[test]
-fn a_shard_from_elsewhere_reaches_nothing_outside_itself() {
-    let Some(desk) = Desk::new() else { return };
-    desk.write("c.toml", &counters("seeds = 1"));
-    desk.write("mine/secret", "");
-    desk.json("campaign c.toml --out c");
+fn untrusted_shard_cannot_escape_its_directory() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write("c.toml", &counter_campaign("seeds = 1"));
+    env.write("mine/secret", "");
+    env.run_json("campaign c.toml --out c");
     let linked = "for run in $(dirname c/runs/*/nodes); do
             rm -r $run/nodes; ln -s $PWD/mine $run/nodes
         done
         splitbrain report $run --bundle b; splitbrain report b; splitbrain merge c --out m
         ls m/runs/*/plan.json runs/received/*/plan.json && ! find m runs | grep secret";
-    desk.assert_prints(linked, "");
+    env.assert_prints(linked, "");
     let renamed = r#"sed -i 's|"id":"[^"]*|"id":"../../mine|' c/results.jsonl
         mkdir -p n/runs; splitbrain merge c --out n; test -f mine/secret"#;
-    desk.assert_prints(renamed, "");
+    env.assert_prints(renamed, "");
     let piped = "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain merge c";
-    desk.assert_prints(piped, "not a regular file");
+    env.assert_prints(piped, "not a regular file");
 }

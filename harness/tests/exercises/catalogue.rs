@@ -1,16 +1,18 @@
-//! Files of many kinds: each right program passes under faults, and each wrong one fails by the
-//! check that is named for it.
+//! Tests a catalog of example workload files. Each correct program must pass under faults, and each
+//! bug must fail its expected check.
 
-use super::desk::Desk;
-use super::{failed, is_caught};
+use super::desk::TestEnv;
+use super::{failed_checks, is_caught};
 
-const HERE: &str = "$ROOT/harness/tests/exercises/catalogue";
+const CATALOG_DIR: &str = "$ROOT/harness/tests/exercises/catalogue";
 
 #[test]
-fn right_programs_pass_and_wrong_ones_fail_by_their_checks() {
-    let Some(desk) = Desk::new() else { return };
-    let table = desk.shell(&format!("grep -v '^#' {HERE}/cases.txt")).stdout;
-    let (mut complaints, mut programs) = (Vec::new(), 0);
+fn correct_programs_pass_and_bugs_fail_expected_checks() {
+    let Some(env) = TestEnv::new() else { return };
+    let table = env
+        .run_shell(&format!("grep -v '^#' {CATALOG_DIR}/cases.txt"))
+        .stdout;
+    let (mut failures, mut programs) = (Vec::new(), 0);
     for row in String::from_utf8_lossy(&table).lines() {
         let words: Vec<&str> = row.split_whitespace().collect();
         let [file, program, nodes, faults, rest @ ..] = &words[..] else {
@@ -28,48 +30,48 @@ fn right_programs_pass_and_wrong_ones_fail_by_their_checks() {
             flags.join(" ")
         );
         let run = format!(
-            "-w {HERE}/files/{file}.toml {flags} --bin python3 -- -BS {HERE}/programs/{program}.py"
+            "-w {CATALOG_DIR}/files/{file}.toml {flags} --bin python3 -- -BS {CATALOG_DIR}/programs/{program}.py"
         );
-        complaints.extend(super::complaints(
-            &desk,
+        failures.extend(super::collect_failures(
+            &env,
             &format!("--nemesis {faults} --nemesis-interval 1 {run}"),
         ));
         for (bug, check) in bugs.iter().filter_map(|word| word.split_once(':')) {
-            if !is_caught(&desk, &format!("{run} {bug}"), check) {
-                complaints.push(format!("{file}: {bug} is not caught by {check}"));
+            if !is_caught(&env, &format!("{run} {bug}"), check) {
+                failures.push(format!("{file}: {bug} is not caught by {check}"));
             }
         }
         programs += 1 + bugs.len();
     }
-    assert!(complaints.is_empty(), "{complaints:#?}");
+    assert!(failures.is_empty(), "{failures:#?}");
     assert_eq!(programs, 32 + 42);
 }
 
 #[test]
-fn the_same_templates_serve_a_store_over_http() {
-    let Some(desk) = Desk::in_any_time() else {
+fn templates_work_for_http_store() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
     let run = format!(
-        "cluster {HERE}/files/quorum-kv-http.toml --bin python3 -- {HERE}/programs/http_store.py"
+        "cluster {CATALOG_DIR}/files/quorum-kv-http.toml --bin python3 -- {CATALOG_DIR}/programs/http_store.py"
     );
-    let right = desk.json(&run);
-    assert_eq!(right["verdict"], "valid", "{}", right["summary"]);
+    let correct = env.run_json(&run);
+    assert_eq!(correct["verdict"], "valid", "{}", correct["summary"]);
     assert_eq!(
-        failed(&desk.json(&format!("{run} own"))),
+        failed_checks(&env.run_json(&format!("{run} own"))),
         ["the replicas exchanged data", "consistency"]
     );
 }
 
 #[test]
-fn transactions_are_judged_alike_in_a_run_and_in_its_history() {
-    let Some(desk) = Desk::new() else { return };
-    let run = desk.json(&format!(
-        "test -w {HERE}/files/txn-list-append.toml --time-limit 1 --out run --bin splitbrain -- \
+fn run_and_history_file_report_same_txn_anomaly() {
+    let Some(env) = TestEnv::new() else { return };
+    let run = env.run_json(&format!(
+        "test -w {CATALOG_DIR}/files/txn-list-append.toml --time-limit 1 --out run --bin splitbrain -- \
          node txn-list-append --bug own-copies"
     ));
-    assert_eq!(failed(&run), ["list-append"]);
-    let file = desk.json("check run/history.jsonl --model list-append");
+    assert_eq!(failed_checks(&run), ["list-append"]);
+    let file = env.run_json("check run/history.jsonl --model list-append");
     assert_eq!(
         file["violations"][0]["summary"],
         run["checks"][3]["anomalies"][0]["summary"]

@@ -1,16 +1,16 @@
-//! Help texts, default arguments, and the names that commands accept.
+//! Tests help output, default arguments, and the names that commands accept.
 
 use checker::judge::ModelKind;
 use checker::{Isolation, Level};
 use workloads::options::Fault;
 
-use super::Desk;
+use super::TestEnv;
 
 const SHORT_RUN: &str = "--time-limit 1 --rate 50 --seed 1 --bin splitbrain -- node";
 
-/// The subcommands that `--help` lists, and the empty string for the top level.
-fn commands(desk: &Desk) -> Vec<String> {
-    let help = desk.text("splitbrain --help");
+/// Returns the subcommands that `--help` lists, plus an empty string for the top level.
+fn subcommands(env: &TestEnv) -> Vec<String> {
+    let help = env.stdout("splitbrain --help");
     let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
     let rows = lines.take_while(|line| !line.is_empty());
     let names = rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next());
@@ -20,14 +20,14 @@ fn commands(desk: &Desk) -> Vec<String> {
 
 #[test]
 fn short_help_fits_one_screen_and_starts_with_examples() {
-    let Some(desk) = Desk::in_any_time() else {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let commands = commands(&desk);
+    let commands = subcommands(&env);
     assert!(commands.len() > 20, "{commands:?}");
     for command in commands {
         let [short, long] =
-            ["-h", "--help"].map(|h| desk.text(&format!("splitbrain {command} {h}")));
+            ["-h", "--help"].map(|h| env.stdout(&format!("splitbrain {command} {h}")));
         assert!(short.lines().count() <= 24, "{short}");
         assert!(short.contains("--help"), "{short}");
         assert!(long.contains("Global options:"), "{long}");
@@ -44,25 +44,25 @@ fn short_help_fits_one_screen_and_starts_with_examples() {
 
 #[test]
 fn help_lists_essential_flags_first_and_global_flags_last() {
-    let Some(desk) = Desk::in_any_time() else {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let help = desk.text("splitbrain test --help");
+    let help = env.stdout("splitbrain test --help");
     let rows = help.lines().map(str::trim_start);
     let flags: Vec<&str> = rows.filter(|row| row.starts_with('-')).collect();
     assert!(flags[0].starts_with("-w, --workload"), "{help}");
     assert!(flags[1].starts_with("--bin"), "{help}");
     assert!(flags[flags.len() - 1].starts_with("-V"), "{help}");
-    assert_eq!(desk.text("splitbrain help test"), help);
-    desk.assert_prints("splitbrain man", ".SH EXAMPLES ... \\-\\-time\\-limit");
-    desk.assert_prints("splitbrain completions bash", "--max-txn-length");
+    assert_eq!(env.stdout("splitbrain help test"), help);
+    env.assert_prints("splitbrain man", ".SH EXAMPLES ... \\-\\-time\\-limit");
+    env.assert_prints("splitbrain completions bash", "--max-txn-length");
 }
 
 #[test]
-fn the_default_workload_is_announced() {
-    let Some(desk) = Desk::new() else { return };
+fn default_workload_is_announced() {
+    let Some(env) = TestEnv::new() else { return };
     let stderr = |flag: &str| {
-        let output = desk.shell(&format!("splitbrain test {flag} {SHORT_RUN} lin-kv"));
+        let output = env.run_shell(&format!("splitbrain test {flag} {SHORT_RUN} lin-kv"));
         String::from_utf8_lossy(&output.stderr).into_owned()
     };
     assert!(stderr("").contains("default workload, lin-kv. Use -w"));
@@ -71,23 +71,23 @@ fn the_default_workload_is_announced() {
 
 #[test]
 fn counter_and_g_counter_are_interchangeable() {
-    let Some(desk) = Desk::new() else { return };
-    let run = desk.json(&format!("test -w counter {SHORT_RUN} counter"));
+    let Some(env) = TestEnv::new() else { return };
+    let run = env.run_json(&format!("test -w counter {SHORT_RUN} counter"));
     assert_eq!(run["workload"], "g-counter");
     assert_eq!(run["verdict"], "valid");
-    assert_eq!(desk.json("list runs -w counter")["count"], 1);
-    desk.assert_prints("splitbrain new python counter", "test -w g-counter");
-    desk.assert_prints(
+    assert_eq!(env.run_json("list runs -w counter")["count"], 1);
+    env.assert_prints("splitbrain new python counter", "test -w g-counter");
+    env.assert_prints(
         "splitbrain explain counter",
         "-w g-counter ... counter (model)",
     );
-    desk.assert_prints("splitbrain explain counter --file", "[workload]");
-    desk.assert_prints("splitbrain grade g-counter", "missing --bin");
+    env.assert_prints("splitbrain explain counter --file", "[workload]");
+    env.assert_prints("splitbrain grade g-counter", "missing --bin");
 }
 
 #[test]
-fn a_name_of_another_kind_points_to_its_command() {
-    let Some(desk) = Desk::in_any_time() else {
+fn name_of_wrong_kind_suggests_matching_command() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
     for (args, expected) in [
@@ -96,72 +96,74 @@ fn a_name_of_another_kind_points_to_its_command() {
         ("cluster lin-kv", "splitbrain test -w lin-kv"),
         ("explain maelstrom", "splitbrain grade maelstrom"),
     ] {
-        desk.assert_prints(&format!("splitbrain {args} 2>&1 | tr -d '`'"), expected);
+        env.assert_prints(&format!("splitbrain {args} 2>&1 | tr -d '`'"), expected);
     }
 }
 
 #[test]
 fn replay_shrink_and_report_default_to_the_latest_run() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(env) = TestEnv::new() else { return };
     for command in ["replay", "shrink", "report"] {
         let line = format!("splitbrain {command}; echo $?");
-        desk.assert_prints(&line, "no run found at runs/latest ... 66");
+        env.assert_prints(&line, "no run found at runs/latest ... 66");
     }
-    desk.json(&format!(
+    env.run_json(&format!(
         "test -w g-counter {SHORT_RUN} g-counter --bug local-only"
     ));
-    desk.assert_prints("splitbrain report", "runs/g-counter/");
+    env.assert_prints("splitbrain report", "runs/g-counter/");
     for command in ["replay", "shrink --max-runs 2"] {
         let line = format!("splitbrain {command}; echo exit $?");
-        desk.assert_prints(&line, "Using the latest run, runs/g-counter/ ... exit 0");
+        env.assert_prints(&line, "Using the latest run, runs/g-counter/ ... exit 0");
     }
 }
 
 #[test]
-fn a_campaign_is_not_mistaken_for_the_latest_run() {
-    let Some(desk) = Desk::new() else { return };
-    desk.write(
+fn campaign_is_not_treated_as_latest_run() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
         "c.toml",
         "[campaign]\nname = 'c'\nseeds = 1\n\
          [[program]]\nname = 'p'\nbin = 'splitbrain'\nargs = ['node', 'echo']\n\
          [[run]]\nworkload = 'echo'\ntime_limit = 1\n",
     );
-    desk.json("campaign c.toml");
-    desk.assert_prints("splitbrain shrink; echo $?", "is a campaign ... runs ... 2");
-    desk.assert_prints("splitbrain report", "runs/campaign-c/");
+    env.run_json("campaign c.toml");
+    env.assert_prints("splitbrain shrink; echo $?", "is a campaign ... runs ... 2");
+    env.assert_prints("splitbrain report", "runs/campaign-c/");
 }
 
 #[test]
 fn every_model_level_and_fault_is_listed_and_explained() {
-    let Some(desk) = Desk::in_any_time() else {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let listed = desk.text("COLUMNS=120 splitbrain list models; splitbrain list faults");
-    let models = ModelKind::ALL.map(|model| (model.word(), "model"));
-    let levels = Level::ALL.map(|level| (level.word(), "consistency level"));
-    let isolation = Isolation::ALL.iter().map(|l| (l.word(), "isolation level"));
-    let faults = Fault::ALL.iter().map(|fault| (fault.word(), "fault"));
+    let listed = env.stdout("COLUMNS=120 splitbrain list models; splitbrain list faults");
+    let models = ModelKind::ALL.map(|model| (model.as_str(), "model"));
+    let levels = Level::ALL.map(|level| (level.as_str(), "consistency level"));
+    let isolation = Isolation::ALL
+        .iter()
+        .map(|l| (l.as_str(), "isolation level"));
+    let faults = Fault::ALL.iter().map(|fault| (fault.as_str(), "fault"));
     for (name, kind) in faults.chain(models).chain(levels).chain(isolation) {
         assert!(listed.contains(name), "{name}: {listed}");
         let command = format!("splitbrain explain {name}");
-        desk.assert_prints(&command, &format!("{name} ({kind})"));
+        env.assert_prints(&command, &format!("{name} ({kind})"));
     }
-    desk.assert_prints(
+    env.assert_prints(
         "splitbrain explain PL-2",
         "read-committed (isolation level)",
     );
 }
 
 #[test]
-fn an_unknown_name_gets_only_the_nearest_names() {
-    let Some(desk) = Desk::in_any_time() else {
+fn unknown_name_suggests_only_closest_matches() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    desk.assert_prints(
+    env.assert_prints(
         "splitbrain explain linearisable",
         "did you mean linearizable",
     );
-    let output = desk.shell("splitbrain explain 000");
+    let output = env.run_shell("splitbrain explain 000");
     let error = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2));
     assert!(

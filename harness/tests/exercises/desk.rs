@@ -1,4 +1,4 @@
-//! A directory in which a teacher writes files and runs the binary.
+//! A temporary working directory for running `splitbrain` through the shell.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -9,72 +9,83 @@ use serde_json::Value;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
 
-pub(crate) struct Desk {
+/// A temporary directory in which a test writes files and runs shell commands.
+pub(crate) struct TestEnv {
     dir: tempfile::TempDir,
-    /// With the binary, and with Python itself instead of a slow wrapper script.
+    /// The value of `PATH`. Starts with the directories of `splitbrain` and of the real Python
+    /// interpreter, which bypasses slow wrapper scripts.
     path: String,
 }
 
-impl Desk {
-    /// None, and the test is skipped, without Python or virtual time: in real time its runs would
-    /// take minutes, and not repeat.
+impl TestEnv {
+    /// Creates an environment, or reports a skipped test and returns `None` if Python or virtual
+    /// time is unavailable.
+    ///
+    /// In real time, the runs would take minutes and would not be deterministic.
     pub(crate) fn new() -> Option<Self> {
-        if !vtime::EXISTS {
-            super::skip::note("this build has no virtual time");
+        if !vtime::IS_SUPPORTED {
+            super::skip::report("this build has no virtual time");
             return None;
         }
-        Self::in_any_time()
+        Self::with_any_clock()
     }
 
-    /// The same, for a test that can do without virtual time.
-    pub(crate) fn in_any_time() -> Option<Self> {
-        let asked = Command::new("python3")
+    /// Like [`Self::new`], for a test that does not need virtual time.
+    pub(crate) fn with_any_clock() -> Option<Self> {
+        let output = Command::new("python3")
             .args(["-c", "import sys; print(sys.executable)"])
             .output();
-        let python = asked
-            .map_err(|_| super::skip::note("python3 is not installed"))
+        let python = output
+            .map_err(|_| super::skip::report("python3 is not installed"))
             .ok()?;
         let python = String::from_utf8_lossy(&python.stdout);
-        let [own, python] =
-            [BINARY, &python].map(|file| Path::new(file).parent().expect("a directory").display());
+        let [bin_dir, python] =
+            [BINARY, &python].map(|file| Path::new(file).parent().expect("no parent").display());
         let path = format!(
-            "{own}:{python}:{}",
+            "{bin_dir}:{python}:{}",
             std::env::var("PATH").unwrap_or_default()
         );
         Some(Self {
-            dir: tempfile::tempdir().expect("a directory"),
+            dir: tempfile::tempdir().expect("failed to create a temporary directory"),
             path,
         })
     }
 
-    /// As [`Self::new`], for a test that needs further programs.
-    pub(crate) fn with(programs: &[&str]) -> Option<Self> {
-        let desk = Self::new()?;
-        let is_missing = |name: &&&str| !desk.shell(&format!("command -v {name}")).status.success();
+    /// Like [`Self::new`], but also skips the test unless all `programs` are installed.
+    pub(crate) fn with_tools(programs: &[&str]) -> Option<Self> {
+        let env = Self::new()?;
+        let is_missing = |name: &&&str| {
+            !env.run_shell(&format!("command -v {name}"))
+                .status
+                .success()
+        };
         let missing = programs.iter().find(is_missing);
         missing
-            .inspect(|name| super::skip::note(&format!("{name} is not installed")))
+            .inspect(|name| super::skip::report(&format!("{name} is not installed")))
             .is_none()
-            .then_some(desk)
+            .then_some(env)
     }
 
-    /// What a command prints on stdout.
-    pub(crate) fn text(&self, line: &str) -> String {
-        String::from_utf8_lossy(&self.shell(line).stdout).into_owned()
+    /// Runs a shell command and returns its stdout.
+    pub(crate) fn stdout(&self, line: &str) -> String {
+        String::from_utf8_lossy(&self.run_shell(line).stdout).into_owned()
     }
 
-    pub(crate) fn file(&self, name: &str) -> PathBuf {
+    /// Returns the path of `name` inside the directory.
+    pub(crate) fn file_path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }
 
+    /// Writes an executable file, creating its parent directories.
     pub(crate) fn write(&self, name: &str, text: &str) {
-        let file = self.file(name);
-        std::fs::create_dir_all(file.parent().expect("a directory")).expect("a directory");
-        std::fs::write(&file, text).expect("written");
-        std::fs::set_permissions(&file, PermissionsExt::from_mode(0o755)).expect("permissions");
+        let file = self.file_path(name);
+        std::fs::create_dir_all(file.parent().expect("no parent")).expect("mkdir failed");
+        std::fs::write(&file, text).expect("write failed");
+        std::fs::set_permissions(&file, PermissionsExt::from_mode(0o755)).expect("chmod failed");
     }
 
-    /// A command line of the shell; `$ROOT` is the repository.
+    /// Builds a command that runs `line` with `sh` in the directory. `$ROOT` is set to the
+    /// repository root.
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new("sh");
         command
@@ -87,13 +98,14 @@ impl Desk {
         command
     }
 
-    pub(crate) fn shell(&self, line: &str) -> Output {
-        self.command(line).output().expect("a shell")
+    /// Runs a shell command to completion and captures its output.
+    pub(crate) fn run_shell(&self, line: &str) -> Output {
+        self.command(line).output().expect("failed to run sh")
     }
 
-    /// The document that a command of the binary prints.
-    pub(crate) fn json(&self, args: &str) -> Value {
-        let output = self.shell(&format!(
+    /// Runs `splitbrain` with `args` and `--format json`, and parses its output.
+    pub(crate) fn run_json(&self, args: &str) -> Value {
+        let output = self.run_shell(&format!(
             "splitbrain {}",
             args.replacen(' ', " --format json ", 1)
         ));
@@ -101,38 +113,41 @@ impl Desk {
             .unwrap_or_else(|_| panic!("{args}: {}", String::from_utf8_lossy(&output.stderr)))
     }
 
-    /// Executes a page of the documentation. A code block with a comment `# NAME.EXT` is written to
-    /// that file. Each command in a `console` block must print the lines below it. With
-    /// `UPDATE_DOCS`, output that differs is written back to the page instead.
-    pub(crate) fn follow(&self, page: &str) {
+    /// Runs the examples in a documentation page, given by its path relative to `docs/`.
+    ///
+    /// A code block with a `# NAME.EXT` comment is written to that file. Each command in a
+    /// `console` block must print the lines below it. If `UPDATE_DOCS` is set, differing output is
+    /// written back to the page instead.
+    pub(crate) fn check_doc_page(&self, page: &str) {
         let path = format!("{}/../docs/{page}", env!("CARGO_MANIFEST_DIR"));
-        let page = std::fs::read_to_string(&path).expect("the page");
-        assert!(page.contains("```console\n$ "), "the page has commands");
+        let page = std::fs::read_to_string(&path).expect("failed to read the page");
+        assert!(page.contains("```console\n$ "), "the page has no commands");
         let mut parts: Vec<String> = page.split("\n```").map(str::to_owned).collect();
         for block in parts.iter_mut().skip(1).step_by(2) {
-            let (language, text) = block.split_once('\n').expect("a block");
+            let (language, text) = block.split_once('\n').expect("empty code block");
             let mut comments = text.lines().take(2).filter_map(|l| l.strip_prefix("# "));
             if let Some(name) = comments.find(|name| name.contains('.') && !name.contains(' ')) {
                 self.write(name, &format!("{text}\n"));
             }
             if language == "console" {
                 let steps = block.split("\n$ ").skip(1);
-                let steps: Vec<String> = steps.map(|step| self.follow_step(step)).collect();
+                let steps: Vec<String> = steps.map(|step| self.check_doc_step(step)).collect();
                 *block = format!("console\n$ {}", steps.join("\n$ "));
             }
         }
         if parts.join("\n```") != page {
-            std::fs::write(path, parts.join("\n```")).expect("written");
+            std::fs::write(path, parts.join("\n```")).expect("failed to update the page");
         }
     }
 
-    /// Runs a command, and returns it with its current output.
-    fn follow_step(&self, step: &str) -> String {
+    /// Checks one documented command against its expected output. Returns the text that the page
+    /// should contain for it.
+    fn check_doc_step(&self, step: &str) -> String {
         let mut line_ends = step.match_indices('\n').map(|(at, _)| at);
         let end = line_ends.find(|at| !step[..*at].ends_with('\\'));
         let (command, expected) = step.split_at(end.unwrap_or(step.len()));
-        let printed = self.printed(command, expected);
-        match missing_part(&stable(&printed), &stable(expected)) {
+        let printed = self.combined_output(command, expected);
+        match find_missing_part(&mask_volatile(&printed), &mask_volatile(expected)) {
             None => step.to_owned(),
             Some(_) if std::env::var_os("UPDATE_DOCS").is_some() => {
                 format!("{command}\n{}", printed.trim_end())
@@ -141,17 +156,19 @@ impl Desk {
         }
     }
 
-    /// Asserts that a command prints these lines in this order.
+    /// Asserts that `command` prints the lines of `expected` in order. Whitespace is ignored, and
+    /// `...` matches any text.
     pub(crate) fn assert_prints(&self, command: &str, expected: &str) {
-        let printed = self.printed(command, expected);
-        if let Some(part) = missing_part(&printed, expected) {
+        let printed = self.combined_output(command, expected);
+        if let Some(part) = find_missing_part(&printed, expected) {
             panic!("{command} does not print `{part}`:\n{printed}");
         }
     }
 
-    /// Returns a command's stdout and stderr. It must succeed if no output is expected.
-    fn printed(&self, command: &str, expected: &str) -> String {
-        let output = self.shell(&format!("({command}\n) 2>&1"));
+    /// Returns a command's combined stdout and stderr. Asserts that it succeeds if no output is
+    /// expected.
+    fn combined_output(&self, command: &str, expected: &str) -> String {
+        let output = self.run_shell(&format!("({command}\n) 2>&1"));
         let printed = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(
             output.status.success() || !expected.is_empty(),
@@ -162,17 +179,17 @@ impl Desk {
 }
 
 /// Masks timestamps, durations, hashes and table rules, which depend on the machine.
-fn stable(text: &str) -> String {
+fn mask_volatile(text: &str) -> String {
     let varying = Regex::new(r"\d{8}T\d{6}(-(0x\w+|\d+))+|\b\d+(\.\d+)?\s+m?s\b|blake3:\w+|─+");
     varying
-        .expect("a regex")
+        .expect("the regex is valid")
         .replace_all(text, "#")
         .into_owned()
 }
 
 /// Returns the first expected part that was not printed. Ignores white space, and lets `...` match
 /// any text.
-fn missing_part(printed: &str, expected: &str) -> Option<String> {
+fn find_missing_part(printed: &str, expected: &str) -> Option<String> {
     let words = |text: &str| -> String {
         let words = text.split_whitespace();
         words.map(|word| format!(" {word}")).collect()

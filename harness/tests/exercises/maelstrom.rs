@@ -1,23 +1,25 @@
-//! Programs that use services, the suites of Maelstrom and Gossip Glomers, and the page about both.
+//! Tests the Maelstrom-compatible services, the Maelstrom and Gossip Glomers suites, and their
+//! documentation.
 
 use serde_json::Value;
 
-use super::desk::Desk;
-use super::{complaints, failed, run};
+use super::desk::TestEnv;
+use super::{collect_failures, failed_checks, run};
 
-const NODE: &str = "--bin $ROOT/harness/tests/exercises/maelstrom/node.py";
-const SHORT: &str = "--node-count 3 --time-limit 2 --rate 50";
+const NODE_FLAGS: &str = "--bin $ROOT/harness/tests/exercises/maelstrom/node.py";
+const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 50";
 
 #[test]
-fn the_page_for_users_of_maelstrom_is_true() {
-    let Some(desk) = Desk::new() else { return };
-    desk.follow("how-to/maelstrom.md");
+fn maelstrom_guide_holds_true() {
+    let Some(env) = TestEnv::new() else { return };
+    env.check_doc_page("how-to/maelstrom.md");
 }
 
-/// Nothing but the service connects the nodes, so `side-channel` must follow values through it.
+/// The nodes communicate only through the service, so the `side-channel` check must track values
+/// through it.
 #[test]
-fn right_programs_that_use_services_are_never_accused() {
-    let Some(desk) = Desk::new() else { return };
+fn correct_programs_using_services_pass() {
+    let Some(env) = TestEnv::new() else { return };
     for (workload, args) in [
         ("lin-kv --service-failure 0.1 --timeout 100", "proxy lin-kv"),
         ("seq-kv --latency 20", "proxy seq-kv"),
@@ -29,38 +31,38 @@ fn right_programs_that_use_services_are_never_accused() {
         ("kafka", "kafka"),
     ] {
         let faults = "--nemesis partition,kill,pause,loss";
-        let args = format!("-w {workload} {SHORT} {faults} {NODE} -- {args}");
-        assert_eq!(complaints(&desk, &args), [""; 0], "{args}");
+        let args = format!("-w {workload} {SHORT_RUN_FLAGS} {faults} {NODE_FLAGS} -- {args}");
+        assert_eq!(collect_failures(&env, &args), [""; 0], "{args}");
     }
 }
 
 #[test]
-fn a_stale_answer_that_was_trusted_is_named() {
-    let Some(desk) = Desk::new() else { return };
+fn stale_service_read_is_reported() {
+    let Some(env) = TestEnv::new() else { return };
     for (workload, args, check, service) in [
         ("g-counter", "trusting", "counter", "seq-kv"),
         ("lin-kv", "proxy seq-kv", "linearizable", "seq-kv"),
         ("lin-kv", "proxy lww-kv", "linearizable", "lww-kv"),
     ] {
-        let args = format!("-w {workload} {SHORT} {NODE} -- {args}");
-        let mut runs = (0..40).map(|seed| run(&desk, &args, seed));
+        let args = format!("-w {workload} {SHORT_RUN_FLAGS} {NODE_FLAGS} -- {args}");
+        let mut runs = (0..40).map(|seed| run(&env, &args, seed));
         let caught = runs.find(|run| run["verdict"] != "valid").expect(&args);
-        assert_eq!(failed(&caught)[0], check, "{args}");
+        assert_eq!(failed_checks(&caught)[0], check, "{args}");
         let summary = caught["summary"].as_str().expect("a summary");
-        let named = format!("received stale data from {service}: its read of");
-        assert!(summary.contains(&named), "{summary}");
+        let expected = format!("received stale data from {service}: its read of");
+        assert!(summary.contains(&expected), "{summary}");
     }
 }
 
 #[test]
-fn transcripts_have_services_too() {
-    let Some(desk) = Desk::new() else { return };
-    let graded = desk.json(&format!("grade counter --seed 1 {NODE} -- g-counter"));
-    assert_eq!(graded["points"], 100, "{:#?}", verdicts(&graded));
+fn transcripts_can_use_services() {
+    let Some(env) = TestEnv::new() else { return };
+    let grade = env.run_json(&format!("grade counter --seed 1 {NODE_FLAGS} -- g-counter"));
+    assert_eq!(grade["points"], 100, "{:#?}", verdicts(&grade));
 }
 
-fn verdicts(graded: &Value) -> Vec<[&str; 3]> {
-    let items = graded["items"].as_array().expect("items").iter();
+fn verdicts(grade: &Value) -> Vec<[&str; 3]> {
+    let items = grade["items"].as_array().expect("items").iter();
     let text = |item| {
         ["id", "verdict", "note"].map(|key| {
             Value::get(item, key)
@@ -73,18 +75,18 @@ fn verdicts(graded: &Value) -> Vec<[&str; 3]> {
 
 #[test]
 #[ignore = "takes half a minute; `make test` runs it"]
-fn reference_nodes_pass_the_suites_but_for_what_is_not_judged_yet() {
-    let Some(desk) = Desk::new() else { return };
+fn reference_nodes_pass_suites_except_unchecked_txn_items() {
+    let Some(env) = TestEnv::new() else { return };
     for (suite, count) in [
         ("gossip-glomers", 11),
         ("gossip-glomers-txn --item 6c", 1),
         ("maelstrom", 50),
     ] {
-        let graded = desk.json(&format!(
+        let grade = env.run_json(&format!(
             "grade {suite} --seed 1 --bin splitbrain -- node {{workload}}"
         ));
-        assert_eq!(verdicts(&graded).len(), count);
-        for [id, verdict, note] in verdicts(&graded) {
+        assert_eq!(verdicts(&grade).len(), count);
+        for [id, verdict, note] in verdicts(&grade) {
             let is_txn = id.starts_with("txn") || id.starts_with('6');
             assert_eq!(
                 verdict,

@@ -1,71 +1,71 @@
-//! Pages in a real browser, and from `serve`.
+//! Tests HTML reports, both in a real browser and through `splitbrain serve`.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::Stdio;
 
-use super::desk::Desk;
+use super::desk::TestEnv;
 
-/// Follows all links of a page, and theirs.
-pub(crate) fn assert_links_lead_somewhere(page: &Path) {
+/// Follows the links of an HTML file recursively and asserts that every target exists.
+pub(crate) fn assert_links_resolve(page: &Path) {
     let text = std::fs::read_to_string(page).unwrap_or_else(|_| panic!("no {}", page.display()));
     for (link, _) in text
         .split("<a href=\"")
         .skip(1)
         .filter_map(|rest| rest.split_once('"'))
     {
-        assert_links_lead_somewhere(&page.with_file_name(link));
+        assert_links_resolve(&page.with_file_name(link));
     }
 }
 
 #[test]
-fn pages_work_in_a_browser() {
-    let Some(desk) = Desk::with(&["node", "chromium"]) else {
+fn reports_work_in_browser() {
+    let Some(env) = TestEnv::with_tools(&["node", "chromium"]) else {
         return;
     };
-    desk.shell("sh $ROOT/harness/tests/exercises/browser/results.sh");
+    env.run_shell("sh $ROOT/harness/tests/exercises/browser/results.sh");
     for result in ["campaign", "grade"] {
-        assert_links_lead_somewhere(&desk.file(result).join("report.html"));
+        assert_links_resolve(&env.file_path(result).join("report.html"));
     }
-    desk.assert_prints(
+    env.assert_prints(
         "timeout 300 node $ROOT/harness/tests/exercises/browser/pages.mjs",
         "",
     );
 }
 
 #[test]
-fn the_server_shows_results_and_nothing_else() {
-    let Some(desk) = Desk::in_any_time() else {
+fn server_exposes_only_reports() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
     for out in ["", "--out elsewhere"] {
-        desk.json(&format!(
+        env.run_json(&format!(
             "test -w echo --time-limit 1 {out} --bin splitbrain -- node echo"
         ));
     }
-    let mut server = desk
+    let mut server = env
         .command("exec splitbrain serve --port 0")
         .stdout(Stdio::piped())
         .spawn()
-        .expect("started");
+        .expect("failed to spawn the server");
     let mut address = String::new();
     BufReader::new(server.stdout.take().expect("a pipe"))
         .read_line(&mut address)
-        .expect("its address");
+        .expect("failed to read the server's address");
     let get = |path: &str, host: &str| {
         let mut stream =
             TcpStream::connect(address.split('/').nth(2).expect("a host")).expect("connected");
-        let mut answer = String::new();
+        let mut response = String::new();
         write!(stream, "GET {path} HTTP/1.0\r\nHost: {host}\r\n\r\n")
-            .and_then(|()| stream.read_to_string(&mut answer))
-            .expect("an answer");
-        answer
+            .and_then(|()| stream.read_to_string(&mut response))
+            .expect("the HTTP request failed");
+        response
     };
-    let _under_way =
-        results::run_dir::Hold::take(&desk.file("runs/grade-echo/20260101T000000-0x1"))
-            .expect("held");
-    let answers = [
+    let _in_progress =
+        results::run_dir::DirLock::acquire(&env.file_path("runs/grade-echo/20260101T000000-0x1"))
+            .expect("failed to lock the run directory");
+    let responses = [
         (get("/", "localhost"), "href=\"echo/"),
         (get("/", "localhost"), "refresh: 2"),
         (get("/latest/report.html", "localhost"), "checks passed"),
@@ -76,9 +76,9 @@ fn the_server_shows_results_and_nothing_else() {
         ),
         (get("/", "example.org"), "403 Forbidden"),
     ];
-    server.kill().expect("killed");
-    server.wait().expect("ended");
-    for (answer, expected) in answers {
-        assert!(answer.contains(expected), "{expected}: {answer}");
+    server.kill().expect("failed to kill the server");
+    server.wait().expect("failed to wait for the server");
+    for (response, expected) in responses {
+        assert!(response.contains(expected), "{expected}: {response}");
     }
 }

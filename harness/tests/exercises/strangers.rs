@@ -1,31 +1,33 @@
-//! Untrusted programs: the sandbox, the check for side channels, and the seals of runs.
+//! Tests the defenses against untrusted programs: the sandbox, the side-channel check and run
+//! seals.
 
 use serde_json::Value;
 
-use super::desk::Desk;
+use super::desk::TestEnv;
 use super::skip;
 
-const HERE: &str = "$ROOT/harness/tests/exercises/strangers";
-const SHORT: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1";
+const FIXTURES_DIR: &str = "$ROOT/harness/tests/exercises/strangers";
+const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1";
 
-/// A desk on a machine with a full sandbox.
-fn confined() -> Option<Desk> {
-    let desk = Desk::with(&["cc"])?;
-    if !desk
-        .text("splitbrain doctor")
+/// Creates a test environment with the `container` helper compiled. Skips the test if this machine
+/// has no full sandbox.
+fn sandboxed_env() -> Option<TestEnv> {
+    let env = TestEnv::with_tools(&["cc"])?;
+    if !env
+        .stdout("splitbrain doctor")
         .contains("full (not isolated")
     {
-        skip::note("this machine has no full sandbox");
+        skip::report("this machine has no full sandbox");
         return None;
     }
-    desk.assert_prints(
+    env.assert_prints(
         "cc -o container $ROOT/harness/tests/processes/restricted/container.c",
         "",
     );
-    Some(desk)
+    Some(env)
 }
 
-fn side_channel(run: &Value) -> &Value {
+fn side_channel_check(run: &Value) -> &Value {
     let mut checks = run["checks"].as_array().expect("checks").iter();
     checks
         .find(|check| check["name"] == "side-channel")
@@ -34,39 +36,39 @@ fn side_channel(run: &Value) -> &Value {
 
 #[test]
 #[ignore = "takes half a minute; `make test` runs it"]
-fn every_attempt_is_prevented_or_told() {
-    let Some(desk) = confined() else { return };
-    let is_like_the_table = "test $(id -u) = 0 -a -x /usr/bin/python3 && ! ./container splitbrain doctor | grep Landlock";
-    if !desk.shell(is_like_the_table).status.success() {
-        return skip::note("it needs root, a Python for all users, and Landlock of Linux 6.12");
+fn every_escape_attempt_is_blocked_or_reported() {
+    let Some(env) = sandboxed_env() else { return };
+    let prerequisites = "test $(id -u) = 0 -a -x /usr/bin/python3 && ! ./container splitbrain doctor | grep Landlock";
+    if !env.run_shell(prerequisites).status.success() {
+        return skip::report("it needs root, a Python for all users, and Landlock of Linux 6.12");
     }
-    desk.assert_prints(&format!("python3 -B {HERE}/table.py > table"), "");
+    env.assert_prints(&format!("python3 -B {FIXTURES_DIR}/table.py > table"), "");
     if std::env::var_os("UPDATE_DOCS").is_some() {
-        desk.assert_prints("cp table $ROOT/docs/internals/sandbox-tests.md", "");
+        env.assert_prints("cp table $ROOT/docs/internals/sandbox-tests.md", "");
     }
-    // What succeeds without a full sandbox depends on the machine's own limits.
-    let full = |file| desk.text(&format!("cut -d '|' -f 1-4,8 {file}"));
+    // Compare only the full sandbox's results. The others depend on the machine's own limits.
+    let full_sandbox_columns = |file| env.stdout(&format!("cut -d '|' -f 1-4,8 {file}"));
     assert_eq!(
-        full("table"),
-        full("$ROOT/docs/internals/sandbox-tests.md"),
-        "UPDATE_DOCS=1 writes it"
+        full_sandbox_columns("table"),
+        full_sandbox_columns("$ROOT/docs/internals/sandbox-tests.md"),
+        "set UPDATE_DOCS=1 to regenerate the table"
     );
 }
 
 #[test]
-fn the_page_about_the_sandbox_is_true() {
-    let Some(desk) = confined() else { return };
-    desk.follow("concepts/sandbox.md");
-    desk.assert_prints(
+fn sandbox_docs_hold_true() {
+    let Some(env) = sandboxed_env() else { return };
+    env.check_doc_page("concepts/sandbox.md");
+    env.assert_prints(
         "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo; echo $?",
         "a full sandbox is not available on this machine (not isolated: file-metadata ... 78",
     );
 }
 
 #[test]
-fn packages_in_the_home_directory_are_found_and_journals_stay() {
-    let Some(desk) = confined() else { return };
-    desk.write(
+fn sandbox_finds_home_packages_and_keeps_journal_hash() {
+    let Some(env) = sandboxed_env() else { return };
+    env.write(
         "home/code/node.py",
         "import mine, os\nos.execvp('splitbrain', ['splitbrain', 'node', 'g-set'])",
     );
@@ -74,12 +76,12 @@ fn packages_in_the_home_directory_are_found_and_journals_stay() {
         mkdir -p $(python3 -m site --user-site)
         for dir in home/venv/lib/*/site-packages home/.local/lib/*/site-packages
         do touch $dir/mine.py; done";
-    desk.assert_prints(prepare, "");
+    env.assert_prints(prepare, "");
     for python in ["python3", "home/venv/bin/python"] {
-        let [off, full, _partial] = ["SPLITBRAIN_SANDBOX=off", "", "./container"].map(|how| {
-            let run = desk.text(&format!("HOME=$PWD/home {how} splitbrain test --format json -w g-set {SHORT} --nemesis kill --bin {python} -- home/code/node.py"));
+        let [off, full, _partial] = ["SPLITBRAIN_SANDBOX=off", "", "./container"].map(|prefix| {
+            let run = env.stdout(&format!("HOME=$PWD/home {prefix} splitbrain test --format json -w g-set {SHORT_RUN_FLAGS} --nemesis kill --bin {python} -- home/code/node.py"));
             let run: Value = serde_json::from_str(&run).expect("a verdict");
-            assert_eq!(run["verdict"], "valid", "{how} {python}: {}", run["summary"]);
+            assert_eq!(run["verdict"], "valid", "{prefix} {python}: {}", run["summary"]);
             run["journal_hash"].clone()
         });
         assert_eq!(off, full, "{python}");
@@ -87,8 +89,8 @@ fn packages_in_the_home_directory_are_found_and_journals_stay() {
 }
 
 #[test]
-fn no_disguise_hides_a_shared_file_during_a_cut() {
-    let Some(desk) = Desk::in_any_time() else {
+fn disguised_shared_file_is_detected_during_partition() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
     for (workload, disguise) in [
@@ -99,9 +101,9 @@ fn no_disguise_hides_a_shared_file_during_a_cut() {
         ("g-counter", "notes"),
         ("lww-kv", "beat 50"),
     ] {
-        let run = desk.json(&format!("test -w {workload} {SHORT} --nemesis isolate --sandbox off --bin {HERE}/cheat.py -- {workload} {disguise}"));
+        let run = env.run_json(&format!("test -w {workload} {SHORT_RUN_FLAGS} --nemesis isolate --sandbox off --bin {FIXTURES_DIR}/cheat.py -- {workload} {disguise}"));
         assert_eq!(
-            side_channel(&run)["verdict"],
+            side_channel_check(&run)["verdict"],
             "invalid",
             "{workload} {disguise}"
         );
@@ -109,29 +111,32 @@ fn no_disguise_hides_a_shared_file_during_a_cut() {
 }
 
 #[test]
-fn unusual_habits_are_no_side_channel() {
-    let Some(desk) = Desk::new() else { return };
-    for habit in ["leader", "mask", "packed", "early", "relay"] {
+fn unusual_protocols_are_not_flagged_as_side_channels() {
+    let Some(env) = TestEnv::new() else { return };
+    for style in ["leader", "mask", "packed", "early", "relay"] {
         for workload in ["broadcast", "g-counter"] {
-            let run = desk.json(&format!("test -w {workload} {SHORT} --timeout 100 --nemesis isolate,kill,pause,duplicate,reorder --bin {HERE}/honest.py -- {workload} {habit}"));
-            let check = side_channel(&run);
+            let run = env.run_json(&format!("test -w {workload} {SHORT_RUN_FLAGS} --timeout 100 --nemesis isolate,kill,pause,duplicate,reorder --bin {FIXTURES_DIR}/honest.py -- {workload} {style}"));
+            let check = side_channel_check(&run);
             assert!(
                 check["verdict"] == "valid" && check["figures"]["values"] != 0,
-                "{habit}: {check}"
+                "{style}: {check}"
             );
-            assert_eq!(side_channel(&desk.json("check runs/latest")), check);
+            assert_eq!(
+                side_channel_check(&env.run_json("check runs/latest")),
+                check
+            );
         }
     }
 }
 
 #[test]
-fn a_terminal_is_asked_before_the_program_of_a_stranger_runs() {
-    let Some(desk) = Desk::with(&["script"]) else {
+fn replay_prompts_before_running_untrusted_program() {
+    let Some(env) = TestEnv::with_tools(&["script"]) else {
         return;
     };
-    desk.shell("XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs --bin splitbrain -- node echo");
+    env.run_shell("XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs --bin splitbrain -- node echo");
     for (answer, exit) in [("", 2), ("y", 0)] {
-        desk.assert_prints(
+        env.assert_prints(
             &format!("echo {answer} | script -qec 'splitbrain replay theirs' /dev/null; echo \" exit $?\""),
             &format!("node echo Run it? ... exit {exit}"),
         );

@@ -1,19 +1,21 @@
-//! The requirements of the built-in cluster suites.
+//! Generates the requirement tables of the built-in cluster suites.
 
 use workloads::suite::BUILT_IN;
 
-use super::markdown::{code, table};
+use super::markdown::{inline_code, table};
 
 /// Returns a heading and a table for each suite that has requirements.
-pub(crate) fn requirements() -> String {
-    let suites = BUILT_IN.iter().map(|one| one.suite().expect("a suite"));
+pub(crate) fn render_requirements() -> String {
+    let suites = BUILT_IN
+        .iter()
+        .map(|built_in| built_in.parse().expect("a suite"));
     let suites = suites.filter(|suite| !suite.requirements.is_empty());
     let sections = suites.map(|suite| {
-        let rows = suite.requirements.iter().map(|one| {
-            let bug = one.bug.as_ref().map(|bug| code(bug.name));
+        let rows = suite.requirements.iter().map(|requirement| {
+            let bug = requirement.bug.as_ref().map(|bug| inline_code(bug.name));
             vec![
-                one.text.to_owned(),
-                code(one.check),
+                requirement.text.to_owned(),
+                inline_code(requirement.check),
                 bug.unwrap_or_default(),
             ]
         });

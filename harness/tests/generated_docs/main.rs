@@ -1,5 +1,5 @@
-//! The documents that are made from data. With UPDATE_DOCS set (`make docs`) they are written;
-//! without, the test fails when one differs from what the data say.
+//! Checks that the generated documentation is up to date. With `UPDATE_DOCS` set (`make docs`),
+//! rewrites it instead.
 
 mod anomalies;
 mod clusters;
@@ -16,98 +16,111 @@ mod zoo;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-fn docs() -> PathBuf {
+fn docs_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")
 }
 
-/// Every generated page: its path below docs/, and its text.
-fn pages() -> Vec<(String, String)> {
+/// Returns every fully generated page as (path relative to `docs/`, contents).
+fn generated_pages() -> Vec<(String, String)> {
     let mut pages = vec![
-        ("reference/anomalies.md".to_owned(), anomalies::page()),
-        ("reference/languages.md".to_owned(), languages()),
-        ("reference/protocol.md".to_owned(), protocol::page()),
+        (
+            "reference/anomalies.md".to_owned(),
+            anomalies::render_page(),
+        ),
+        ("reference/languages.md".to_owned(), languages_page()),
+        ("reference/protocol.md".to_owned(), protocol::render_page()),
         (
             "reference/suite-mutation.md".to_owned(),
-            suite_mutation::page(),
+            suite_mutation::render_page(),
         ),
-        ("reference/workloads.md".to_owned(), workload::index()),
-        ("reference/zoo.md".to_owned(), zoo::page()),
+        (
+            "reference/workloads.md".to_owned(),
+            workload::render_index(),
+        ),
+        ("reference/zoo.md".to_owned(), zoo::render_page()),
     ];
     for workload in workloads::built_in_workloads() {
         let name = format!("reference/workloads/{}.md", workload.name);
-        pages.push((name, workload::page(workload)));
+        pages.push((name, workload::render_page(workload)));
     }
     pages
 }
 
-/// What `make exact` measured, as a page.
-fn languages() -> String {
+/// Renders the page with the measurements from `make exact`.
+fn languages_page() -> String {
     let data = include_str!("../exact/measured.json");
-    let measured: languages::Measured = serde_json::from_str(data).expect("what was measured");
-    measured.page()
+    let measurements: languages::Measurements =
+        serde_json::from_str(data).expect("invalid measured.json");
+    measurements.to_markdown()
 }
 
-/// Every generated part of a page that is written by hand: the page's path, the part's name as it
-/// stands between the markers, and its text.
-fn parts() -> Vec<(&'static str, &'static str, String)> {
+/// Returns every generated section of a handwritten page as (page path, marker name, contents).
+fn generated_sections() -> Vec<(&'static str, &'static str, String)> {
     vec![
-        ("how-to/write-a-node.md", "mistakes", protocol::mistakes()),
+        (
+            "how-to/write-a-node.md",
+            "mistakes",
+            protocol::render_common_problems(),
+        ),
         (
             "how-to/test-a-cluster.md",
             "requirements",
-            clusters::requirements(),
+            clusters::render_requirements(),
         ),
-        ("reference/formats.md", "exit-codes", protocol::exit_codes()),
+        (
+            "reference/formats.md",
+            "exit-codes",
+            protocol::render_exit_codes(),
+        ),
     ]
 }
 
-fn updating() -> bool {
+fn should_update() -> bool {
     std::env::var_os("UPDATE_DOCS").is_some()
 }
 
-/// Writes a page, or says that it differs.
-fn settle(path: &str, expected: &str) -> Option<String> {
-    let file = docs().join(path);
+/// Compares a page with `expected`. If they differ, rewrites the page in update mode and returns an
+/// error message otherwise.
+fn check_or_update(path: &str, expected: &str) -> Option<String> {
+    let file = docs_dir().join(path);
     if fs::read_to_string(&file).is_ok_and(|text| text == expected) {
         return None;
     }
-    if updating() {
-        fs::create_dir_all(file.parent().expect("below docs/")).expect("a directory");
-        fs::write(&file, expected).expect("a page");
+    if should_update() {
+        fs::create_dir_all(file.parent().expect("the page is in docs/")).expect("mkdir failed");
+        fs::write(&file, expected).expect("failed to write the page");
         return None;
     }
     Some(format!("docs/{path} is not up to date: run `make docs`"))
 }
 
-/// The page with what stands between the markers of this part replaced.
-fn replaced(path: &str, name: &str, part: &str) -> String {
-    let page = fs::read_to_string(docs().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"));
+/// Returns the page at `path` with the text between the `name` markers replaced by `section`.
+fn replace_section(path: &str, name: &str, section: &str) -> String {
+    let page = fs::read_to_string(docs_dir().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"));
     let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->\n"));
     let (before, rest) = page
         .split_once(&begin)
-        .expect("the marker where the part begins");
-    let (_, after) = rest
-        .split_once(&end)
-        .expect("the marker where the part ends");
-    format!("{before}{begin}\n{part}\n{end}{after}")
+        .expect("the start marker is missing");
+    let (_, after) = rest.split_once(&end).expect("the end marker is missing");
+    format!("{before}{begin}\n{section}\n{end}{after}")
 }
 
 #[test]
 fn generated_documents_are_up_to_date() {
-    let mut complaints = Vec::new();
-    for (path, text) in pages() {
-        complaints.extend(settle(&path, &text));
+    let mut failures = Vec::new();
+    for (path, text) in generated_pages() {
+        failures.extend(check_or_update(&path, &text));
     }
-    for (path, name, part) in parts() {
-        let text = replaced(path, name, &part);
-        complaints.extend(settle(path, &text));
+    for (path, name, section) in generated_sections() {
+        let text = replace_section(path, name, &section);
+        failures.extend(check_or_update(path, &text));
     }
-    assert!(complaints.is_empty(), "\n{}\n", complaints.join("\n"));
+    assert!(failures.is_empty(), "\n{}\n", failures.join("\n"));
 }
 
 #[test]
-fn no_page_is_left_of_a_workload_that_is_gone() {
-    for entry in fs::read_dir(docs().join("reference/workloads")).expect("a directory") {
+fn no_stale_workload_pages() {
+    for entry in fs::read_dir(docs_dir().join("reference/workloads")).expect("a directory") {
         let name = entry
             .expect("an entry")
             .file_name()

@@ -1,29 +1,33 @@
-//! The page about the wire protocol, and tables for pages written by hand.
+//! Generates the wire protocol page, and the problem and exit code tables of handwritten pages.
 
 use checker::run::display_text;
-use protocol::ERRORS;
+use protocol::ERROR_CODES;
 use results::Exit;
-use workloads::problem::{Judge, Problem, ProblemDef};
+use workloads::problem::{Problem, ProblemCategory, ProblemDef};
 
-use super::markdown::{NOTICE, block, code, paragraph, table};
+use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
 
-pub(crate) fn page() -> String {
+/// Renders `reference/protocol.md`.
+pub(crate) fn render_page() -> String {
     let sections = [
-        format!("# Wire protocol\n\n{NOTICE}\n{}", envelope()),
-        format!("## Message bodies\n\n{}", bodies()),
-        format!("## Error codes\n\n{}", errors()),
-        format!("## Protocol errors and warnings\n\n{}", problems()),
+        format!(
+            "# Wire protocol\n\n{GENERATED_NOTICE}\n{}",
+            envelope_section()
+        ),
+        format!("## Message bodies\n\n{}", bodies_section()),
+        format!("## Error codes\n\n{}", errors_section()),
+        format!("## Protocol errors and warnings\n\n{}", problems_section()),
     ];
     sections.join("\n")
 }
 
-fn envelope() -> String {
+fn envelope_section() -> String {
     let intro = paragraph(
         "A node reads messages from stdin and writes messages to stdout, as one UTF-8 JSON object \
          per line. This is Maelstrom's protocol, so nodes and libraries written for Maelstrom \
          also work with Splitbrain. Write logs to stderr.",
     );
-    let example = block(
+    let example = code_block(
         "json",
         "{\"id\":7,\"src\":\"c1\",\"dest\":\"n0\",\"body\":{\"type\":\"echo\",\"msg_id\":1,\"echo\":\"hi\"}}",
     );
@@ -50,7 +54,7 @@ fn envelope() -> String {
     format!("{intro}\n{example}\n{fields}")
 }
 
-fn bodies() -> String {
+fn bodies_section() -> String {
     let fields = table(
         &["Field", "Description"],
         [
@@ -72,7 +76,7 @@ fn bodies() -> String {
          delivers no messages from clients or other nodes until every node has responded to \
          `init`.",
     );
-    let example = block(
+    let example = code_block(
         "json",
         "{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n0\",\"node_ids\":[\"n0\",\"n1\",\"n2\"]}\n\
          {\"type\":\"init_ok\",\"in_reply_to\":1}",
@@ -80,21 +84,21 @@ fn bodies() -> String {
     format!("{fields}\n{init}\n{example}")
 }
 
-fn errors() -> String {
+fn errors_section() -> String {
     let intro = paragraph(
         "A node that cannot complete a request responds with an error. A definite error means \
          that the operation had no effect. After any other error, the outcome is indeterminate: \
          the operation may have taken effect, or may take effect later.",
     );
-    let example = block(
+    let example = code_block(
         "json",
         "{\"type\":\"error\",\"in_reply_to\":5,\"code\":20,\"text\":\"key x does not exist\"}",
     );
-    let rows = ERRORS.iter().map(|error| {
+    let rows = ERROR_CODES.iter().map(|error| {
         let definite = if error.definite { "yes" } else { "no" };
         vec![
             error.code.to_string(),
-            code(error.name),
+            inline_code(error.name),
             definite.to_owned(),
             error.doc.to_owned(),
         ]
@@ -103,20 +107,24 @@ fn errors() -> String {
     format!("{intro}\n{example}\n{rows}")
 }
 
-fn problems() -> String {
+fn problems_section() -> String {
     let intro = paragraph(
         "Splitbrain records each of these problems and quotes the offending line, if there is one. \
          Unless noted otherwise, the run continues after a problem. The Check column shows which \
          check fails when the problem occurs. Warnings do not affect the verdict.",
     );
     let rows = all_problems().map(|problem| {
-        let judge = match problem.judge {
-            Judge::Protocol => "protocol",
-            Judge::Crash => "crash",
-            Judge::Progress => "progress",
-            Judge::Note => "none (warning)",
+        let check = match problem.category {
+            ProblemCategory::Protocol => "protocol",
+            ProblemCategory::Crash => "crash",
+            ProblemCategory::Progress => "progress",
+            ProblemCategory::Note => "none (warning)",
         };
-        vec![code(problem.name), judge.to_owned(), problem.doc.to_owned()]
+        vec![
+            inline_code(problem.name),
+            check.to_owned(),
+            problem.doc.to_owned(),
+        ]
     });
     format!("{intro}\n{}", table(&["Problem", "Check", "Meaning"], rows))
 }
@@ -125,12 +133,12 @@ fn all_problems() -> impl Iterator<Item = &'static ProblemDef> {
     Problem::ALL.iter().map(|problem| problem.def())
 }
 
-/// What students do wrong and what to do about it.
-pub(crate) fn mistakes() -> String {
+/// Renders the table of common protocol problems and their fixes.
+pub(crate) fn render_common_problems() -> String {
     let with_hint = all_problems().filter(|problem| !problem.hint.is_empty());
     let rows = with_hint.map(|problem| {
         vec![
-            code(problem.name),
+            inline_code(problem.name),
             problem.doc.to_owned(),
             display_text(problem.hint).into_owned(),
         ]
@@ -138,7 +146,8 @@ pub(crate) fn mistakes() -> String {
     table(&["Problem", "Symptom", "Fix"], rows)
 }
 
-pub(crate) fn exit_codes() -> String {
-    let row = |exit: &Exit| vec![exit.code().to_string(), exit.meaning().to_owned()];
+/// Renders the table of exit codes.
+pub(crate) fn render_exit_codes() -> String {
+    let row = |exit: &Exit| vec![exit.code().to_string(), exit.description().to_owned()];
     table(&["Code", "Meaning"], Exit::ALL.iter().map(row))
 }

@@ -1,11 +1,12 @@
-//! The mutation table of the built-in suites, from the results of `make suite-mutation`.
+//! Generates the mutation testing page for the built-in suites from the results of
+//! `make suite-mutation`.
 
 use serde::Deserialize;
 use workloads::suite::{BUILT_IN, built_in};
 use workloads::variant::Variant;
 use workloads::{built_in_workloads, workload_names};
 
-use super::markdown::{NOTICE, code, paragraph, table};
+use super::markdown::{GENERATED_NOTICE, inline_code, paragraph, table};
 
 /// The recorded result of one variant in one suite.
 #[derive(Deserialize)]
@@ -18,7 +19,7 @@ struct Row {
 }
 
 /// Returns the recorded rows of every built-in suite. A suite without a file has none.
-fn results() -> Vec<(&'static str, Vec<Row>)> {
+fn load_results() -> Vec<(&'static str, Vec<Row>)> {
     let workloads = workload_names().filter(|name| built_in(name).is_none());
     let suites = BUILT_IN.iter().map(|suite| suite.name).chain(workloads);
     let read = |suite| {
@@ -31,7 +32,8 @@ fn results() -> Vec<(&'static str, Vec<Row>)> {
     suites.map(read).collect()
 }
 
-pub(crate) fn page() -> String {
+/// Renders `reference/suite-mutation.md`.
+pub(crate) fn render_page() -> String {
     let intro = paragraph(
         "This page shows how well the built-in suites distinguish correct programs from broken \
          ones. [`check-suite`](suites.md#mutation-testing) derives the variants below from each \
@@ -40,49 +42,50 @@ pub(crate) fn page() -> String {
          raft\"`. In the tables, \"n/a\" means that the variant cannot differ from the correct \
          program, and an empty cell means that the variant was not graded.",
     );
-    let results = results();
+    let results = load_results();
     let broken = paragraph(
         "A broken variant must lose points. Each cell shows the first item \
                             that the variant fails.",
     );
     let correct = paragraph("A correct variant must earn full points.");
     format!(
-        "# Mutation testing results for suites\n\n{NOTICE}\n{intro}\n\
+        "# Mutation testing results for suites\n\n{GENERATED_NOTICE}\n{intro}\n\
          ## Broken variants\n\n{broken}\n{}\n## Correct variants\n\n{correct}\n{}\n\
          ## Exceptions\n\n{}\n## Delays\n\n{}",
-        matrix(&results, false),
-        matrix(&results, true),
-        exceptions(&results),
-        delays(),
+        render_matrix(&results, false),
+        render_matrix(&results, true),
+        render_exceptions(&results),
+        render_delays(),
     )
 }
 
-fn matrix(results: &[(&str, Vec<Row>)], is_correct: bool) -> String {
+fn render_matrix(results: &[(&str, Vec<Row>)], is_correct: bool) -> String {
     let variants = || {
         Variant::ALL
             .iter()
-            .filter(move |one| one.is_correct() == is_correct)
+            .filter(move |variant| variant.is_correct() == is_correct)
     };
-    let legend = variants().map(|one| vec![code(one.as_str()), one.doc().to_owned()]);
-    let head: Vec<&str> = ["Suite"]
+    let legend =
+        variants().map(|variant| vec![inline_code(variant.as_str()), variant.doc().to_owned()]);
+    let header: Vec<&str> = ["Suite"]
         .into_iter()
-        .chain(variants().map(|one| one.as_str()))
+        .chain(variants().map(|variant| variant.as_str()))
         .collect();
     let rows = results.iter().map(|(suite, rows)| {
-        let row_of = |variant: &Variant| rows.iter().find(|row| row.name == variant.as_str());
-        let cells = variants().map(|variant| row_of(variant).map_or(String::new(), cell));
-        [code(suite)].into_iter().chain(cells).collect()
+        let find_row = |variant: &Variant| rows.iter().find(|row| row.name == variant.as_str());
+        let cells = variants().map(|variant| find_row(variant).map_or(String::new(), format_cell));
+        [inline_code(suite)].into_iter().chain(cells).collect()
     });
     format!(
         "{}\n{}",
         table(&["Variant", "Behavior"], legend),
-        table(&head, rows)
+        table(&header, rows)
     )
 }
 
-fn cell(row: &Row) -> String {
+fn format_cell(row: &Row) -> String {
     match row.outcome.as_str() {
-        "caught" => code(&row.items[0]),
+        "caught" => inline_code(&row.items[0]),
         "not-applicable" => "n/a".to_owned(),
         "allowed" | "forbidden" => format!("[{}](#exceptions)", row.outcome),
         "passed" => "passed".to_owned(),
@@ -90,21 +93,27 @@ fn cell(row: &Row) -> String {
     }
 }
 
-fn exceptions(results: &[(&str, Vec<Row>)]) -> String {
+fn render_exceptions(results: &[(&str, Vec<Row>)]) -> String {
     let rows = results.iter().flat_map(|(suite, rows)| {
         let is_exception = |row: &&Row| matches!(row.outcome.as_str(), "allowed" | "forbidden");
-        let cells = |row: &Row| vec![code(suite), code(&row.name), row.reason.clone()];
+        let cells = |row: &Row| {
+            vec![
+                inline_code(suite),
+                inline_code(&row.name),
+                row.reason.clone(),
+            ]
+        };
         rows.iter().filter(is_exception).map(cells)
     });
     table(&["Suite", "Variant", "Reason"], rows)
 }
 
-fn delays() -> String {
+fn render_delays() -> String {
     let intro = paragraph("These workloads override a [default delay](suites.md#exceptions).");
     let rows = built_in_workloads().flat_map(|workload| {
         workload.variants.iter().filter_map(|(name, table)| {
             let delay = format!("{} ms", table.delay_ms?);
-            Some(vec![code(workload.name), code(name), delay])
+            Some(vec![inline_code(workload.name), inline_code(name), delay])
         })
     });
     format!(
@@ -114,9 +123,9 @@ fn delays() -> String {
 }
 
 #[test]
-fn every_suite_has_results_and_all_are_expected_or_explained() {
+fn every_suite_has_only_expected_mutation_results() {
     let mut problems = Vec::new();
-    for (suite, rows) in results() {
+    for (suite, rows) in load_results() {
         if rows.is_empty() {
             problems.push(format!("{suite}: no results"));
         }

@@ -1,20 +1,21 @@
-//! One page for every workload, and their index.
+//! Generates a reference page for each workload, and their index.
 
 use std::collections::BTreeSet;
 
 use workloads::options::Fault;
-use workloads::suite::{BUILT_IN, BuiltIn, ItemKind, Suite};
+use workloads::suite::{BUILT_IN, BuiltInSuite, ItemKind, Suite};
 use workloads::{Workload, built_in_workloads};
 
-use super::markdown::{NOTICE, block, code, paragraph, table};
+use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
 
-pub(crate) fn index() -> String {
+/// Renders `reference/workloads.md`.
+pub(crate) fn render_index() -> String {
     let rows = built_in_workloads().map(|workload| {
         let link = format!("[{0}](workloads/{0}.md)", workload.name);
         vec![link, workload.title.to_owned()]
     });
     let workloads = table(&["Workload", "Description"], rows);
-    let every = paragraph(
+    let common_checks = paragraph(
         "In addition to the workload's own checks, every run has the `protocol`, `crash` and \
          `progress` checks (see the [wire protocol](protocol.md#protocol-errors-and-warnings)) \
          and the [`availability`](../concepts/availability.md) check. The `limits` check runs if \
@@ -22,35 +23,36 @@ pub(crate) fn index() -> String {
     );
     let faults = Fault::ALL
         .iter()
-        .map(|f| vec![code(f.word()), f.doc().to_owned()]);
+        .map(|f| vec![inline_code(f.as_str()), f.doc().to_owned()]);
     let faults = table(&["Fault", "Effect"], faults);
-    let act = paragraph(
+    let fault_notes = paragraph(
         "Network faults affect only messages between nodes. Messages to and from clients are \
          never dropped, delayed or duplicated. All faults are healed before the final reads. See \
          [Faults](../concepts/faults.md) for details.",
     );
     format!(
-        "# Workloads\n\n{NOTICE}\n{workloads}\n{every}\n## Faults\n\n{}\n{faults}\n{act}",
+        "# Workloads\n\n{GENERATED_NOTICE}\n{workloads}\n{common_checks}\n## Faults\n\n{}\n{faults}\n{fault_notes}",
         "Pass a comma-separated list of these faults to `--nemesis`:\n"
     )
 }
 
-pub(crate) fn page(info: &Workload) -> String {
+/// Renders the reference page of one workload.
+pub(crate) fn render_page(info: &Workload) -> String {
     let mut sections = vec![format!(
-        "# {}: {}\n\n{NOTICE}\n{}",
+        "# {}: {}\n\n{GENERATED_NOTICE}\n{}",
         info.name,
-        lower_first(info.title),
+        lowercase_first(info.title),
         paragraph(info.doc)
     )];
-    sections.extend(requirements(info));
-    sections.push(format!("## Requests\n\n{}", requests(info)));
+    sections.extend(requirements_section(info));
+    sections.push(format!("## Requests\n\n{}", requests_section(info)));
     let checks = info.checks.iter().map(|c| {
         let messages = c
-            .messages()
+            .message_patterns()
             .into_iter()
-            .map(|one| format!("<br>{}", code(&one)));
+            .map(|message| format!("<br>{}", inline_code(&message)));
         vec![
-            code(c.name),
+            inline_code(c.name),
             c.doc.to_owned() + &messages.collect::<String>(),
         ]
     });
@@ -58,20 +60,25 @@ pub(crate) fn page(info: &Workload) -> String {
         "## Checks\n\n{}",
         table(&["Check", "Description"], checks)
     ));
-    sections.extend(suites_of(info.name).map(|(name, suite)| graded(name, &suite)));
-    sections.push(format!("## Try it\n\n{}", try_it(info)));
+    sections
+        .extend(suites_for_workload(info.name).map(|(name, suite)| suite_section(name, &suite)));
+    sections.push(format!("## Try it\n\n{}", try_it_section(info)));
     sections.join("\n")
 }
 
 /// Returns the table of requirements, if the workload has any.
-fn requirements(info: &Workload) -> Option<String> {
+fn requirements_section(info: &Workload) -> Option<String> {
     let row = |requirement: &workloads::Requirement| {
         let bug = requirement.bug.as_ref().map(|bug| {
-            let command = code(&format!("{} --bug {}", bug.node, bug.name));
+            let command = inline_code(&format!("{} --bug {}", bug.node, bug.name));
             format!("{command}: {}", bug.doc)
         });
         let text = requirement.text.to_owned();
-        vec![text, code(requirement.check), bug.unwrap_or_default()]
+        vec![
+            text,
+            inline_code(requirement.check),
+            bug.unwrap_or_default(),
+        ]
     };
     let intro = paragraph(
         "These requirements apply under every fault that a run injects. For each requirement, the \
@@ -84,35 +91,39 @@ fn requirements(info: &Workload) -> Option<String> {
     (!info.requirements.is_empty()).then(|| format!("## Requirements\n\n{intro}\n{rows}"))
 }
 
-fn lower_first(text: &str) -> String {
+fn lowercase_first(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().map(|c| c.to_lowercase().to_string());
     first.unwrap_or_default() + chars.as_str()
 }
 
-fn requests(info: &Workload) -> String {
-    let request = |rpc: &workloads::Rpc| {
+fn requests_section(info: &Workload) -> String {
+    let request = |rpc: &workloads::RpcExample| {
         let replies = rpc.replies.iter().map(|(_, reply)| format!("\n{reply}"));
-        let example = block(
+        let example = code_block(
             "json",
             &(rpc.request.clone() + &replies.collect::<String>()),
         );
         format!("{}\n{example}", paragraph(&rpc.doc))
     };
     let requests: Vec<String> = info.rpcs().iter().map(request).collect();
-    let mut required: Vec<String> = info.required().iter().map(|one| code(one.kind)).collect();
+    let mut required: Vec<String> = info
+        .required_functions()
+        .iter()
+        .map(|op| inline_code(op.kind))
+        .collect();
     required.dedup();
-    let least = paragraph(&format!(
+    let required_note = paragraph(&format!(
         "A run can pass only if each required operation ({}) succeeds at least once.",
         required.join(", ")
     ));
-    requests.join("\n") + "\n" + &least
+    requests.join("\n") + "\n" + &required_note
 }
 
-/// The built-in suites with runs of this workload and of no other.
-fn suites_of(name: &str) -> impl Iterator<Item = (&'static str, Suite)> {
-    // That all of them can be read is tested beside them.
-    let read = |b: &'static BuiltIn| Some((b.name, b.suite().ok()?));
+/// Returns the built-in suites whose runs all use the workload `name`.
+fn suites_for_workload(name: &str) -> impl Iterator<Item = (&'static str, Suite)> {
+    // Parse errors are ignored here, because the `workloads` crate tests that every suite parses.
+    let read = |b: &'static BuiltInSuite| Some((b.name, b.parse().ok()?));
     BUILT_IN.iter().filter_map(read).filter(move |(_, suite)| {
         let workloads = suite.items.iter().filter_map(|item| match &item.kind {
             ItemKind::Run(run) => Some(run.options.workload.as_str()),
@@ -122,9 +133,13 @@ fn suites_of(name: &str) -> impl Iterator<Item = (&'static str, Suite)> {
     })
 }
 
-fn graded(name: &str, suite: &Suite) -> String {
+fn suite_section(name: &str, suite: &Suite) -> String {
     let row = |item: &workloads::suite::Item| {
-        vec![code(&item.id), item.points.to_string(), item.title.clone()]
+        vec![
+            inline_code(&item.id),
+            item.points.to_string(),
+            item.title.clone(),
+        ]
     };
     let items = table(
         &["Item", "Points", "Description"],
@@ -138,7 +153,7 @@ fn graded(name: &str, suite: &Suite) -> String {
     format!("## Grading suite `{name}`\n\n{items}{notes}")
 }
 
-fn try_it(info: &Workload) -> String {
+fn try_it_section(info: &Workload) -> String {
     let (name, bug) = (info.name, info.bugs.first());
     let mut lines = vec![
         format!("splitbrain new python {name}"),
@@ -151,9 +166,9 @@ fn try_it(info: &Workload) -> String {
             bug.name
         )
     }));
-    let says = paragraph(
+    let intro = paragraph(
         "Create a starter node and test it, then compare the result with the reference node and a \
          deliberately buggy one:",
     );
-    format!("{says}\n{}", block("sh", &lines.join("\n")))
+    format!("{intro}\n{}", code_block("sh", &lines.join("\n")))
 }

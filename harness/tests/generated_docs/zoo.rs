@@ -1,13 +1,14 @@
-//! The page about the zoo.
+//! Generates the bug zoo page.
 
 use nodes::NODES;
 use nodes::quorum::{QUORUM_BUGS, QUORUM_KV, QuorumBug};
 use workloads::{Bug, built_in_workloads};
 
-use super::markdown::{NOTICE, block, code, paragraph, table};
-use super::trial::{SEEDS, bugs_of, catches};
+use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
+use super::trial::{SEEDS_PER_BUG, detects_bug, workload_bugs};
 
-pub(crate) fn page() -> String {
+/// Renders `reference/zoo.md`.
+pub(crate) fn render_page() -> String {
     let intro = paragraph(
         "The zoo is a collection of deliberately buggy nodes for testing Splitbrain's checks. \
          Every bug must be detected, and every correct node must pass. Each bug is a one-line \
@@ -16,11 +17,13 @@ pub(crate) fn page() -> String {
          \"Detected\" shows how many simulated 10-second runs found the bug. Each run uses a \
          different seed.",
     );
-    let example = block("sh", "splitbrain node g-counter --bug local-only");
-    let mut sections = vec![format!("# Bug zoo\n\n{NOTICE}\n{intro}\n{example}")];
+    let example = code_block("sh", "splitbrain node g-counter --bug local-only");
+    let mut sections = vec![format!(
+        "# Bug zoo\n\n{GENERATED_NOTICE}\n{intro}\n{example}"
+    )];
     for node in NODES {
-        let rows = bugs_of(node.name).iter().map(row);
-        let head = [
+        let rows = workload_bugs(node.name).iter().map(bug_row);
+        let header = [
             "Bug",
             "Description",
             "Nodes",
@@ -28,14 +31,14 @@ pub(crate) fn page() -> String {
             "Anomalies",
             "Detected",
         ];
-        sections.push(format!("## {}\n\n{}", node.name, table(&head, rows)));
+        sections.push(format!("## {}\n\n{}", node.name, table(&header, rows)));
     }
-    sections.extend([replicas(), exercises()]);
+    sections.extend([quorum_section(), exercises_section()]);
     sections.join("\n")
 }
 
-/// The replicas that speak HTTP.
-fn replicas() -> String {
+/// Renders the section on bugs in the HTTP quorum store.
+fn quorum_section() -> String {
     let intro = paragraph(
         "These bugs are in an HTTP key-value store with three replicas, a write quorum of 2 and a \
          read quorum of 2. \"Situations\" lists the randomized network simulations that detect \
@@ -44,41 +47,46 @@ fn replicas() -> String {
     );
     let row = |bug: &QuorumBug| {
         vec![
-            code(bug.name),
-            bug.what.to_owned(),
-            list(bug.caught_by),
-            list(bug.items),
-            list(bug.anomalies),
+            inline_code(bug.name),
+            bug.description.to_owned(),
+            format_list(bug.caught_by),
+            format_list(bug.items),
+            format_list(bug.anomalies),
         ]
     };
-    let head = ["Bug", "Description", "Situations", "Items", "Anomalies"];
+    let header = ["Bug", "Description", "Situations", "Items", "Anomalies"];
     let rows = QUORUM_BUGS.iter().map(row);
-    format!("## {QUORUM_KV}\n\n{intro}\n{}", table(&head, rows))
+    format!("## {QUORUM_KV}\n\n{intro}\n{}", table(&header, rows))
 }
 
-fn list(names: &[impl ToString]) -> String {
-    let names: Vec<String> = names.iter().map(|name| code(&name.to_string())).collect();
+fn format_list(names: &[impl ToString]) -> String {
+    let names: Vec<String> = names
+        .iter()
+        .map(|name| inline_code(&name.to_string()))
+        .collect();
     names.join(", ")
 }
 
-fn row(bug: &Bug) -> Vec<String> {
-    let caught = (0..SEEDS).filter(|seed| catches(bug, *seed)).count();
+fn bug_row(bug: &Bug) -> Vec<String> {
+    let caught = (0..SEEDS_PER_BUG)
+        .filter(|seed| detects_bug(bug, *seed))
+        .count();
     vec![
-        code(bug.name),
+        inline_code(bug.name),
         bug.doc.clone(),
         bug.node_count.to_string(),
         if bug.nemesis.is_empty() {
             "none".to_owned()
         } else {
-            list(&bug.nemesis)
+            format_list(&bug.nemesis)
         },
-        list(&bug.anomalies),
-        format!("{caught} of {SEEDS}"),
+        format_list(&bug.anomalies),
+        format!("{caught} of {SEEDS_PER_BUG}"),
     ]
 }
 
-/// The programs in Python.
-fn exercises() -> String {
+/// Renders the section on bugs in the exercises' Python nodes.
+fn exercises_section() -> String {
     let intro = paragraph(
         "Each of these bugs is detected by running its exercise with the default \
                            options.",
@@ -86,10 +94,10 @@ fn exercises() -> String {
     let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
     let row = |bug: &Bug| {
         Some(vec![
-            code(bug.node),
-            code(bug.name),
+            inline_code(bug.node),
+            inline_code(bug.name),
             bug.doc.clone(),
-            code(bug.fails.as_ref()?),
+            inline_code(bug.fails.as_ref()?),
         ])
     };
     let rows = table(

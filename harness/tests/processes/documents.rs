@@ -1,4 +1,4 @@
-//! What `--format json` prints is what `splitbrain schema` promises.
+//! Checks that `--format json` output conforms to the schemas that `splitbrain schema` prints.
 
 use std::process::Command;
 
@@ -6,25 +6,26 @@ use serde_json::Value;
 
 const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
 
-fn json(args: &[&str], directory: &std::path::Path) -> Value {
+fn run_json(args: &[&str], directory: &std::path::Path) -> Value {
     let out = Command::new(BIN)
         .args(args)
         .current_dir(directory)
         .output()
-        .expect("splitbrain runs");
+        .expect("failed to run splitbrain");
     serde_json::from_slice(&out.stdout).expect("JSON on stdout")
 }
 
-/// The document of a right and of a broken program, against the schema of this name.
-fn holds(schema: &str, command: &[&str]) {
+/// Runs `command` with a correct and a buggy node, and validates both outputs against the named
+/// schema.
+fn assert_matches_schema(schema: &str, command: &[&str]) {
     let directory = tempfile::tempdir().expect("a directory");
-    let schema = json(&["schema", schema], directory.path());
+    let schema = run_json(&["schema", schema], directory.path());
     let validator = jsonschema::validator_for(&schema).expect("a schema");
     for (bug, verdict) in [(None, "valid"), (Some("cuts-text"), "invalid")] {
         let mut args = command.to_vec();
         args.extend(["--bin", BIN, "--format", "json", "--", "node", "echo"]);
         args.extend(bug.into_iter().flat_map(|bug| ["--bug", bug]));
-        let document = json(&args, directory.path());
+        let document = run_json(&args, directory.path());
         let errors: Vec<String> = validator
             .iter_errors(&document)
             .map(|error| error.to_string())
@@ -35,12 +36,12 @@ fn holds(schema: &str, command: &[&str]) {
 }
 
 #[test]
-fn a_verdict_keeps_to_its_schema() {
+fn verdict_matches_schema() {
     let command = "test -w echo --time-limit 1 --rate 50 --node-count 2";
-    holds("verdict", &command.split(' ').collect::<Vec<_>>());
+    assert_matches_schema("verdict", &command.split(' ').collect::<Vec<_>>());
 }
 
 #[test]
-fn a_grade_keeps_to_its_schema() {
-    holds("grade", &["grade", "echo"]);
+fn grade_matches_schema() {
+    assert_matches_schema("grade", &["grade", "echo"]);
 }

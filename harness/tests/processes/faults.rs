@@ -1,4 +1,4 @@
-//! Faults on real processes: each does what it says, and nothing else.
+//! Checks that each fault has its documented effect on real processes, and no other effect.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,49 +7,50 @@ use results::run_dir::JournalEvent;
 use serde_json::Value;
 use workloads::options::Fault;
 
-use crate::proc::{self, state, until, with_argument};
-use crate::program::{Program, python, python_file};
-use crate::run::{Line, Outcome, Run};
+use crate::proc::{self, find_pids_by_arg, poll_until, process_state};
+use crate::program::{Program, python_node, python_script};
+use crate::run::{JournalEntry, RunBuilder, RunOutput};
 
-/// Three seconds with everything in it that the faults need to act.
-fn faulty<'a>(workload: &str, program: &'a Program, nemesis: &str) -> Run<'a> {
-    Run::of(workload, program)
-        .with("--node-count", "5")
-        .with("--nemesis", nemesis)
-        .with("--nemesis-interval", "0.5")
-        .with("--time-limit", "3")
-        .with("--recovery", "20")
+/// Returns a three-second run on five nodes, with frequent faults of the given kinds.
+fn run_with_faults<'a>(workload: &str, program: &'a Program, nemesis: &str) -> RunBuilder<'a> {
+    RunBuilder::new(workload, program)
+        .flag("--node-count", "5")
+        .flag("--nemesis", nemesis)
+        .flag("--nemesis-interval", "0.5")
+        .flag("--time-limit", "3")
+        .flag("--recovery", "20")
 }
 
-/// Who is cut off from whom while a fault lasts, as in the plan.
+/// The (source, destination) links that a planned fault cuts.
 type Links = BTreeSet<(String, String)>;
 
-/// The links of every planned fault, under the sentence by which the journal calls it.
-fn links_of_faults(outcome: &Outcome) -> Vec<(String, Links)> {
+/// Returns each planned fault's description, as it appears in the journal, and the links that it
+/// affects.
+fn planned_fault_links(outcome: &RunOutput) -> Vec<(String, Links)> {
     let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
     let plan: Value = serde_json::from_str(&plan).expect("JSON");
     let name = |index: &Value| format!("n{index}");
     let faults = plan["faults"].as_array().expect("faults").iter();
-    let one = |fault: &Value| {
+    let parse_fault = |fault: &Value| {
         let kind = fault["fault"].as_str().expect("a kind");
-        let what = fault["what"].as_str().expect("a sentence");
+        let description = fault["what"].as_str().expect("a description");
         let links = fault["action"]["links"]["links"].as_array();
         let links = links.into_iter().flatten();
         let pairs = links.map(|link| (name(&link[0]), name(&link[1])));
-        (format!("{kind}: {what}"), pairs.collect())
+        (format!("{kind}: {description}"), pairs.collect())
     };
-    faults.map(one).collect()
+    faults.map(parse_fault).collect()
 }
 
-fn is_client(line: &Line) -> bool {
+fn involves_client(line: &JournalEntry) -> bool {
     line.src.starts_with('c') || line.dest.starts_with('c')
 }
 
-/// Clients live beside their nodes: what they say is never lost, late or repeated.
-fn assert_clients_are_undisturbed(outcome: &Outcome, journal: &[Line]) {
+/// Asserts that no message to or from a client was dropped, delayed or duplicated.
+fn assert_clients_unaffected(outcome: &RunOutput, journal: &[JournalEntry]) {
     let mut sent = None;
     let mut messages = 0;
-    for line in journal.iter().filter(|line| is_client(line)) {
+    for line in journal.iter().filter(|line| involves_client(line)) {
         let at = (line.id, line.time_ns);
         match line.event {
             JournalEvent::Send => sent = Some(at),
@@ -60,11 +61,11 @@ fn assert_clients_are_undisturbed(outcome: &Outcome, journal: &[Line]) {
             _ => panic!("a client's message was lost: {line:?}\n{outcome}"),
         }
     }
-    assert!(messages > 20, "only {messages} messages of clients");
+    assert!(messages > 20, "only {messages} client messages");
 }
 
-/// A node that tells all others whatever it is asked.
-const TALKATIVE: &str = "
+/// A node that sends a message to every peer for each request.
+const FAN_OUT_NODE: &str = "
 def on(m):
     if m['body']['type'] != 'echo':
         return
@@ -74,15 +75,15 @@ def on(m):
     echo(m)";
 
 #[test]
-fn a_partition_drops_what_crosses_it_and_nothing_else() {
-    let Some(node) = python(TALKATIVE) else {
+fn partition_drops_only_crossing_messages() {
+    let Some(node) = python_node(FAN_OUT_NODE) else {
         return;
     };
-    let outcome = faulty("echo", &node, "partition").done();
+    let outcome = run_with_faults("echo", &node, "partition").output();
     outcome.assert_valid();
     let journal = outcome.journal();
-    assert_clients_are_undisturbed(&outcome, &journal);
-    let planned = links_of_faults(&outcome);
+    assert_clients_unaffected(&outcome, &journal);
+    let planned = planned_fault_links(&outcome);
     let mut active: Option<&(String, Links)> = None;
     let (mut dropped, mut delivered) = (0, 0);
     for line in &journal {
@@ -90,17 +91,22 @@ fn a_partition_drops_what_crosses_it_and_nothing_else() {
         let is_cut = active.is_some_and(|(_, links)| links.contains(&link));
         match line.event {
             JournalEvent::Fault => {
-                let begins = |what: &str| line.why == format!("{what} (begins)");
-                active = planned.iter().find(|(what, _)| begins(what));
+                let is_start = |description: &str| line.reason == format!("{description} (begins)");
+                active = planned
+                    .iter()
+                    .find(|(description, _)| is_start(description));
             }
             JournalEvent::Drop => {
-                assert!(is_cut, "dropped, and the link is not cut: {line:?}");
-                assert!(crosses(active, line), "not on opposite sides: {line:?}");
+                assert!(is_cut, "dropped on a link that is not cut: {line:?}");
+                assert!(
+                    crosses_partition(active, line),
+                    "not on opposite sides: {line:?}"
+                );
                 dropped += 1;
             }
             JournalEvent::Deliver => {
                 assert!(!is_cut, "delivered over a link that is cut: {line:?}");
-                delivered += u32::from(!is_client(line));
+                delivered += u32::from(!involves_client(line));
             }
             _ => {}
         }
@@ -111,15 +117,15 @@ fn a_partition_drops_what_crosses_it_and_nothing_else() {
     );
 }
 
-/// Whether sender and receiver are in different groups of `halves: n0 n1 | n2 n3 n4`; a ring has
-/// no groups.
-fn crosses(partition: Option<&(String, Links)>, line: &Line) -> bool {
-    let Some((what, _)) = partition else {
+/// Returns whether the sender and receiver are on opposite sides of a partition such as
+/// `halves: n0 n1 | n2 n3 n4`. A ring partition has no sides, so any message qualifies.
+fn crosses_partition(partition: Option<&(String, Links)>, line: &JournalEntry) -> bool {
+    let Some((description, _)) = partition else {
         return false;
     };
-    let groups = what.rsplit(": ").next().unwrap_or_default();
+    let groups = description.rsplit(": ").next().unwrap_or_default();
     let Some((left, right)) = groups.split_once(" | ") else {
-        return what.contains("ring");
+        return description.contains("ring");
     };
     let is_in = |group: &str, id: &str| group.split(' ').any(|member| member == id);
     is_in(left, &line.src) != is_in(left, &line.dest)
@@ -127,25 +133,28 @@ fn crosses(partition: Option<&(String, Links)>, line: &Line) -> bool {
 }
 
 #[test]
-fn a_killed_node_starts_again_in_its_directory() {
+fn killed_node_restarts_in_same_directory() {
     let functions = "
 with open('lives', 'a') as lives:
     lives.write(f'{os.getpid()}\\n')
 def on(m):
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = faulty("echo", &node, "kill").done();
+    let outcome = run_with_faults("echo", &node, "kill").output();
     outcome.assert_valid();
     let mut killed = 0;
     for report in outcome.document["nodes"].as_array().expect("nodes") {
         let id = report["id"].as_str().expect("an id");
         let starts = report["starts"].as_u64().expect("a number");
-        let lives = outcome.node_file(id, "lives").expect("the file survives");
-        let lives = String::from_utf8(lives).expect("text");
-        let pids: BTreeSet<&str> = lives.lines().collect();
-        // A node may be killed before it comes to write, but for its first and its last life.
+        let pid_log = outcome
+            .read_node_file(id, "lives")
+            .expect("the file survives");
+        let pid_log = String::from_utf8(pid_log).expect("text");
+        let pids: BTreeSet<&str> = pid_log.lines().collect();
+        // A process may be killed before it writes its PID. Only the first and the last always
+        // write it.
         assert!(
             pids.len() as u64 >= starts.min(2),
             "{id}: {starts} starts, {pids:?}"
@@ -160,30 +169,32 @@ def on(m):
 }
 
 #[test]
-fn a_paused_node_is_stopped_and_continues() {
-    let Some(mut node) = python("def on(m): echo(m)").filter(|_| proc::is_there()) else {
+fn paused_node_is_stopped_and_resumed() {
+    let Some(mut node) = python_node("def on(m): echo(m)").filter(|_| proc::require_procfs())
+    else {
         return;
     };
-    let mark = format!("--mark={}", node.dir().display());
-    node.args.push(mark.clone());
-    // In virtual time a paused node simply has no turns; this looks at the process itself.
-    let running = faulty("echo", &node, "pause")
-        .with("--time", "real")
-        .begun();
-    until("a stopped node", || {
-        with_argument(&mark)
+    let marker = format!("--mark={}", node.dir().display());
+    node.args.push(marker.clone());
+    // Use real time to observe the stopped process. In virtual time, a paused node is simply not
+    // scheduled.
+    let running = run_with_faults("echo", &node, "pause")
+        .flag("--time", "real")
+        .spawn();
+    poll_until("a stopped node", || {
+        find_pids_by_arg(&marker)
             .into_iter()
-            .find(|pid| state(*pid) == Some('T'))
+            .find(|pid| process_state(*pid) == Some('T'))
     });
     let outcome = running.wait();
     outcome.assert_valid();
     let mut paused = BTreeSet::new();
     for line in outcome.journal() {
         match line.event {
-            JournalEvent::Node if line.why.contains("stopped") => {
+            JournalEvent::Node if line.reason.contains("stopped") => {
                 paused.insert(line.src);
             }
-            JournalEvent::Node if line.why.contains("continued") => {
+            JournalEvent::Node if line.reason.contains("continued") => {
                 paused.remove(&line.src);
             }
             JournalEvent::Deliver => assert!(!paused.contains(&line.dest), "{line:?}"),
@@ -194,37 +205,45 @@ fn a_paused_node_is_stopped_and_continues() {
 }
 
 #[test]
-fn every_fault_leaves_the_reference_node_valid() {
+fn reference_node_passes_under_every_fault() {
     let kinds = Fault::ALL.iter().filter(|fault| **fault != Fault::Skew);
     let programs = kinds.map(|fault| (fault, Program::reference("broadcast")));
     let programs: Vec<_> = programs.collect();
     assert_eq!(programs.len(), 9);
     let runs: Vec<_> = programs
         .iter()
-        .map(|(fault, program)| (fault, faulty("broadcast", program, fault.word()).begun()))
+        .map(|(fault, program)| {
+            (
+                fault,
+                run_with_faults("broadcast", program, fault.as_str()).spawn(),
+            )
+        })
         .collect();
     for (fault, run) in runs {
         let outcome = run.wait();
-        assert_eq!(outcome.exit, Some(0), "{fault}: {outcome}");
+        assert_eq!(outcome.exit_code, Some(0), "{fault}: {outcome}");
         let journal = outcome.journal();
         let begins = journal
             .iter()
-            .filter(|l| l.why.ends_with("(begins)"))
+            .filter(|l| l.reason.ends_with("(begins)"))
             .count();
-        let ends = journal.iter().filter(|l| l.why.ends_with("(ends)")).count();
+        let ends = journal
+            .iter()
+            .filter(|l| l.reason.ends_with("(ends)"))
+            .count();
         assert!(
             begins > 0 && begins == ends,
             "{fault}: {begins} begin, {ends} end"
         );
         if !matches!(fault, Fault::Kill | Fault::Pause) {
-            assert_clients_are_undisturbed(&outcome, &journal);
+            assert_clients_unaffected(&outcome, &journal);
         }
     }
 }
 
-/// Broadcast as a student may write it: what is known goes to a file before it is acknowledged,
-/// and to everybody a few times a second.
-const BROADCAST: &str = r#"
+/// A typical student's broadcast node. Persists each value before acknowledging it, and gossips all
+/// values five times per second.
+const BROADCAST_NODE: &str = r#"
 import json, os, sys, threading, time
 me, peers, known, lock = None, [], set(), threading.Lock()
 if os.path.exists("known"):
@@ -268,10 +287,10 @@ for line in sys.stdin:
 
 #[test]
 fn any_executable_can_be_tested_under_partition_loss_and_kill() {
-    let Some(node) = python_file("node.py", BROADCAST) else {
+    let Some(node) = python_script("node.py", BROADCAST_NODE) else {
         return;
     };
-    let outcome = faulty("broadcast", &node, "partition,loss,kill").done();
+    let outcome = run_with_faults("broadcast", &node, "partition,loss,kill").output();
     outcome.assert_valid();
-    assert!(outcome.ok() > 20, "{outcome}");
+    assert!(outcome.ok_count() > 20, "{outcome}");
 }

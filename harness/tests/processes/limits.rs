@@ -1,61 +1,62 @@
-//! Everything ends: nodes that compute, talk or run for ever, and what they leave behind.
+//! Checks that a run always terminates, even if nodes loop forever, exchange endless messages or
+//! leave troublesome files.
 
-use crate::program::{note_skipped, python};
-use crate::run::{Outcome, Run};
+use crate::program::{python_node, report_skipped};
+use crate::run::{RunBuilder, RunOutput};
 
-/// Answers ten times, then computes for ever.
-const SPINS: &str = "
+/// A node that responds to ten requests and then loops forever.
+const SPINNING_NODE: &str = "
 def on(m):
     while count > 10: pass
     echo(m)";
 
-fn is_virtual(outcome: &Outcome) -> bool {
+fn require_virtual_time(outcome: &RunOutput) -> bool {
     let is_virtual = outcome.document["level"] != "real";
     if !is_virtual {
-        note_skipped(&outcome.document["level_why"].to_string());
+        report_skipped(&outcome.document["level_why"].to_string());
     }
     is_virtual
 }
 
 #[test]
-fn an_endless_loop_ends_the_run_and_names_the_message() {
-    let Some(node) = python(SPINS) else {
+fn endless_loop_stops_run_and_reports_message() {
+    let Some(node) = python_node(SPINNING_NODE) else {
         return;
     };
-    let run = Run::echo(&node)
-        .with("--time-limit", "60")
-        .with("--cpu-limit", "1");
-    let outcome = run.done();
-    if is_virtual(&outcome) {
+    let run = RunBuilder::echo(&node)
+        .flag("--time-limit", "60")
+        .flag("--cpu-limit", "1");
+    let outcome = run.output();
+    if require_virtual_time(&outcome) {
         outcome.assert_invalid();
         let parts = [
             "Endless loop: n0 ",
             " s (since message ",
             "a pending request",
         ];
-        outcome.assert_says("progress", "endless-loop", &parts);
-        assert_eq!(outcome.ok(), 10, "{outcome}");
+        outcome.assert_anomaly_contains("progress", "endless-loop", &parts);
+        assert_eq!(outcome.ok_count(), 10, "{outcome}");
     }
 }
 
 #[test]
-fn a_run_that_has_had_its_time_is_unknown_and_says_so() {
-    let Some(node) = python("def on(m): echo(m)") else {
+fn wall_limit_gives_unknown_verdict() {
+    let Some(node) = python_node("def on(m): echo(m)") else {
         return;
     };
-    let run = Run::echo(&node)
-        .with("--time-limit", "100000")
-        .with("--wall-limit", "1");
-    let outcome = run.done();
-    assert_eq!(outcome.exit, Some(3), "{outcome}");
+    let run = RunBuilder::echo(&node)
+        .flag("--time-limit", "100000")
+        .flag("--wall-limit", "1");
+    let outcome = run.output();
+    assert_eq!(outcome.exit_code, Some(3), "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
     let limit = outcome.document["limit"].as_str().unwrap_or_default();
     assert!(limit.contains("--wall-limit"), "{outcome}");
     assert!(outcome.document["interrupted"].is_null(), "{outcome}");
 }
 
-/// Right but wasteful: an acknowledgement is answered at once with all that is known.
-const CHATTY: &str = "
+/// A correct but wasteful node that responds to every acknowledgment by resending all its values.
+const CHATTY_NODE: &str = "
 known = set()
 def tell(peer):
     send(peer, {'type': 'delta', 'all': sorted(known)})
@@ -77,24 +78,24 @@ def on(m):
             [tell(peer) for peer in peers if peer != me]";
 
 #[test]
-fn an_answer_to_every_answer_is_remarked_on_and_no_storm() {
-    let Some(node) = python(CHATTY) else {
+fn endless_ping_pong_is_a_warning_not_a_storm() {
+    let Some(node) = python_node(CHATTY_NODE) else {
         return;
     };
-    let run = Run::of("broadcast", &node)
-        .with("--node-count", "3")
-        .with("--rate", "10")
-        .with("--time-limit", "2");
-    let outcome = run.done();
-    if is_virtual(&outcome) {
+    let run = RunBuilder::new("broadcast", &node)
+        .flag("--node-count", "3")
+        .flag("--rate", "10")
+        .flag("--time-limit", "2");
+    let outcome = run.output();
+    if require_virtual_time(&outcome) {
         outcome.assert_valid();
-        let remarked = &outcome.check("protocol")["figures"]["needless-messages"];
-        assert_eq!(remarked, 1, "{outcome}");
+        let warning_count = &outcome.check("protocol")["figures"]["needless-messages"];
+        assert_eq!(warning_count, 1, "{outcome}");
     }
 }
 
-/// Leaves a named pipe, a link to an endless device, and directories without write permission.
-const LEAVES: &str = "
+/// A node that leaves behind a FIFO, a symlink to `/dev/zero` and read-only directories.
+const SPECIAL_FILES_NODE: &str = "
 def on_init(m):
     os.mkfifo('pipe')
     os.symlink('/dev/zero', 'endless')
@@ -106,12 +107,12 @@ def on(m):
     echo(m)";
 
 #[test]
-fn what_nodes_leave_behind_stops_neither_this_run_nor_the_next() {
-    let Some(node) = python(LEAVES) else {
+fn leftover_files_do_not_block_runs() {
+    let Some(node) = python_node(SPECIAL_FILES_NODE) else {
         return;
     };
     for _ in 0..2 {
-        let outcome = Run::echo(&node).done();
+        let outcome = RunBuilder::echo(&node).output();
         outcome.assert_valid();
         assert!(
             outcome.dir.join("nodes/n0/closed/inner").is_dir(),

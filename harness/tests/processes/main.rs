@@ -1,5 +1,5 @@
-//! The built binary with real processes: small programs with the mistakes that students make, under
-//! signals and under faults.
+//! End-to-end tests of the `splitbrain` binary with real node processes. They cover typical student
+//! mistakes, signals and fault injection.
 
 mod documents;
 mod faults;

@@ -1,43 +1,50 @@
-//! Looking at other processes by `/proc`, and waiting for what they do.
+//! Helpers that inspect other processes through `/proc` and wait for them to change state.
 
 use std::fs;
 use std::time::{Duration, Instant};
 
-/// Asks again and again until there is an answer; a test that waits two minutes has failed.
-#[expect(clippy::disallowed_methods, reason = "/proc and files send no events")]
-pub(crate) fn until<T>(what: &str, mut question: impl FnMut() -> Option<T>) -> T {
+/// Polls `probe` until it returns a value.
+///
+/// # Panics
+///
+/// Panics after two minutes, with `description` in the message.
+#[expect(clippy::disallowed_methods, reason = "/proc and files must be polled")]
+pub(crate) fn poll_until<T>(description: &str, mut probe: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(120);
     loop {
-        if let Some(answer) = question() {
-            return answer;
+        if let Some(value) = probe() {
+            return value;
         }
-        assert!(Instant::now() < deadline, "not within two minutes: {what}");
+        assert!(
+            Instant::now() < deadline,
+            "timed out waiting for: {description}"
+        );
         std::thread::sleep(Duration::from_millis(5));
     }
 }
 
-/// Whether there is a `/proc`; if not, the test is noted as skipped.
-pub(crate) fn is_there() -> bool {
-    let is_there = fs::exists("/proc/self").unwrap_or_default();
-    if !is_there {
-        crate::program::note_skipped("there is no /proc");
+/// Returns whether `/proc` is mounted. If it is not, reports the test as skipped.
+pub(crate) fn require_procfs() -> bool {
+    let exists = fs::exists("/proc/self").unwrap_or_default();
+    if !exists {
+        crate::program::report_skipped("there is no /proc");
     }
-    is_there
+    exists
 }
 
-/// The living processes that have this text among their arguments.
-pub(crate) fn with_argument(text: &str) -> Vec<u32> {
-    let is_one = |pid: &u32| {
+/// Returns the PIDs of the running processes that have `text` as a command-line argument.
+pub(crate) fn find_pids_by_arg(text: &str) -> Vec<u32> {
+    let has_arg = |pid: &u32| {
         let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
         let mut arguments = line.split(|byte| *byte == 0);
         arguments.any(|argument| argument == text.as_bytes())
     };
     let entries = fs::read_dir("/proc").expect("/proc").flatten();
-    let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    numbers.filter(is_one).collect()
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    pids.filter(has_arg).collect()
 }
 
-/// The most memory that a living process has had resident, in megabytes.
+/// Returns the peak resident set size (`VmHWM`) of a running process, in MiB.
 pub(crate) fn peak_memory_mb(pid: u32) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let line = status.lines().find_map(|l| l.strip_prefix("VmHWM:"))?;
@@ -45,9 +52,9 @@ pub(crate) fn peak_memory_mb(pid: u32) -> Option<u64> {
     Some(kb / 1024)
 }
 
-/// How a process is: `R` running, `S` sleeping, `T` stopped, ...
-pub(crate) fn state(pid: u32) -> Option<char> {
+/// Returns the state from `/proc/PID/stat`, such as `R` (running), `S` (sleeping) or `T` (stopped).
+pub(crate) fn process_state(pid: u32) -> Option<char> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name, in parentheses, may contain anything.
+    // Split from the right, because the command name in parentheses may contain any character.
     stat.rsplit_once(") ")?.1.chars().next()
 }

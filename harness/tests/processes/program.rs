@@ -1,4 +1,4 @@
-//! Programs as students write them, each in a directory of its own that goes away with it.
+//! Test node programs, each in its own temporary directory.
 
 use std::fs;
 use std::io::Write;
@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 
 use tempfile::TempDir;
 
-/// A program and the directory that also takes the record of its runs.
+/// A node program and the temporary directory that holds it and its runs.
 pub(crate) struct Program {
     dir: TempDir,
     pub(crate) path: PathBuf,
@@ -17,15 +17,15 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    /// A file of this name and content that may be executed.
-    pub(crate) fn file(name: &str, text: &str) -> Self {
+    /// Creates an executable file with the given name and contents.
+    pub(crate) fn from_source(name: &str, text: &str) -> Self {
         let program = Self::missing(name);
-        fs::write(&program.path, text).expect("the program is written");
+        fs::write(&program.path, text).expect("failed to write the program");
         program.set_mode(0o755);
         program
     }
 
-    /// The path of a file that is not there.
+    /// Creates a program whose file does not exist.
     pub(crate) fn missing(name: &str) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join(name);
@@ -36,7 +36,7 @@ impl Program {
         }
     }
 
-    /// A reference node of the binary under test.
+    /// Creates a program that runs the named reference node.
     pub(crate) fn reference(node: &str) -> Self {
         let mut program = Self::missing("unused");
         program.path = super::run::BINARY.into();
@@ -44,17 +44,19 @@ impl Program {
         program
     }
 
+    /// Returns the program's temporary directory.
     pub(crate) fn dir(&self) -> &Path {
         self.dir.path()
     }
 
+    /// Sets the permission bits of the program file.
     pub(crate) fn set_mode(&self, mode: u32) {
         fs::set_permissions(&self.path, fs::Permissions::from_mode(mode)).expect("permissions");
     }
 }
 
-/// What every Python node of these tests begins with. `on` gets all but `init`; `count` says which
-/// request of this process it is, from 1.
+/// The code at the start of every Python test node. `on` handles all messages except `init`, and
+/// `count` is the 1-based index of the current one.
 const PRELUDE: &str = r#"
 import json, os, signal, sys, time
 me, peers, count = None, [], 0
@@ -76,7 +78,7 @@ def on_init(m):
     reply(m, {"type": "init_ok"})
 "#;
 
-const LOOP: &str = r#"
+const MAIN_LOOP: &str = r#"
 for line in sys.stdin:
     m = json.loads(line)
     if m["body"]["type"] == "init":
@@ -87,43 +89,48 @@ for line in sys.stdin:
         on(m)
 "#;
 
-/// A Python node that answers `init` and handles the rest by `def on(m)`; nothing, and a note,
-/// where Python is not installed.
-pub(crate) fn python(functions: &str) -> Option<Program> {
-    python_file("node.py", &format!("{PRELUDE}\n{functions}\n{LOOP}"))
+/// Creates a Python node that responds to `init` and passes other messages to the `on(m)` defined
+/// in `functions`. Reports a skipped test and returns `None` if Python is not installed.
+pub(crate) fn python_node(functions: &str) -> Option<Program> {
+    python_script("node.py", &format!("{PRELUDE}\n{functions}\n{MAIN_LOOP}"))
 }
 
-/// A Python program exactly as it stands here, but for its first line.
-pub(crate) fn python_file(name: &str, text: &str) -> Option<Program> {
+/// Creates a Python program from `text`, adding only a shebang line.
+pub(crate) fn python_script(name: &str, text: &str) -> Option<Program> {
     let interpreter = python_interpreter()?;
-    Some(Program::file(name, &format!("#!{interpreter}\n{text}")))
+    Some(Program::from_source(
+        name,
+        &format!("#!{interpreter}\n{text}"),
+    ))
 }
 
-/// The interpreter itself: `python3` may be a wrapper, which takes longer to start.
+/// Returns the path of the real interpreter, because `python3` may be a wrapper that is slow to
+/// start.
 fn python_interpreter() -> Option<&'static str> {
-    static FOUND: OnceLock<Option<String>> = OnceLock::new();
+    static INTERPRETER: OnceLock<Option<String>> = OnceLock::new();
     let find = || {
-        let asked = Command::new("python3")
+        let output = Command::new("python3")
             .args(["-c", "import sys; print(sys.executable)"])
             .output();
-        let text = String::from_utf8(asked.ok()?.stdout).ok()?;
+        let text = String::from_utf8(output.ok()?.stdout).ok()?;
         Some(text.trim().to_owned()).filter(|path| !path.is_empty())
     };
-    let found = FOUND.get_or_init(find).as_deref();
-    if found.is_none() {
-        note_skipped("python3 is not installed");
+    let interpreter = INTERPRETER.get_or_init(find).as_deref();
+    if interpreter.is_none() {
+        report_skipped("python3 is not installed");
     }
-    found
+    interpreter
 }
 
-/// Says which test did not run and why, also in the file that `make test` shows at its end.
-#[expect(clippy::print_stderr, reason = "for those who run this test alone")]
-pub(crate) fn note_skipped(reason: &str) {
+/// Logs that the current test was skipped, both to stderr and to the file that `make test` prints
+/// at the end.
+#[expect(clippy::print_stderr, reason = "shown when the test is run directly")]
+pub(crate) fn report_skipped(reason: &str) {
     let test = std::thread::current();
     let line = format!("SKIPPED: {}: {reason}", test.name().unwrap_or("a test"));
     eprintln!("{line}");
     if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
         let file = fs::OpenOptions::new().create(true).append(true).open(path);
-        writeln!(file.expect("the list of skipped tests"), "{line}").expect("written");
+        writeln!(file.expect("failed to open the skip list"), "{line}").expect("write failed");
     }
 }

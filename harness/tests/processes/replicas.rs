@@ -1,11 +1,12 @@
-//! `splitbrain node quorum-kv` and `quorum-client` say what they miss.
+//! Tests the configuration errors of `splitbrain node quorum-kv` and `quorum-client`.
 
 use std::process::Command;
 
 const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
 
-/// What a command that cannot do its job says, and its exit code.
-fn fails(command: &str, variables: &[(&str, &str)]) -> (i32, String) {
+/// Runs a command that is expected to fail, and returns its exit code and stderr. Asserts that it
+/// creates no files.
+fn run_failing(command: &str, variables: &[(&str, &str)]) -> (i32, String) {
     let directory = tempfile::tempdir().expect("a directory");
     let output = Command::new(BIN)
         .args(command.split(' '))
@@ -13,44 +14,44 @@ fn fails(command: &str, variables: &[(&str, &str)]) -> (i32, String) {
         .envs(variables.iter().copied())
         .current_dir(directory.path())
         .output()
-        .expect("splitbrain runs");
-    let left: Vec<_> = std::fs::read_dir(directory.path())
+        .expect("failed to run splitbrain");
+    let leftovers: Vec<_> = std::fs::read_dir(directory.path())
         .expect("a directory")
         .collect();
-    assert!(left.is_empty(), "nothing is left: {left:?}");
+    assert!(leftovers.is_empty(), "unexpected files: {leftovers:?}");
     let code = output.status.code().expect("an exit code");
     (code, String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
 #[test]
-fn what_is_not_in_the_environment_is_named() {
-    let (code, said) = fails("node quorum-kv", &[]);
+fn reports_missing_environment_variables() {
+    let (code, stderr) = run_failing("node quorum-kv", &[]);
     assert_eq!(code, 78);
-    assert!(said.contains("PORT is not set"), "{said}");
-    let half = [("PORT", "7000"), ("PEER_PEER1_HOST", "127.0.0.1")];
-    let (code, said) = fails("node quorum-kv", &half);
+    assert!(stderr.contains("PORT is not set"), "{stderr}");
+    let incomplete = [("PORT", "7000"), ("PEER_PEER1_HOST", "127.0.0.1")];
+    let (code, stderr) = run_failing("node quorum-kv", &incomplete);
     assert_eq!(code, 78);
     assert!(
-        said.contains("PEER_PEER1_HOST is set but PEER_PEER1_PORT is not"),
-        "{said}"
+        stderr.contains("PEER_PEER1_HOST is set but PEER_PEER1_PORT is not"),
+        "{stderr}"
     );
-    let (code, said) = fails("node quorum-client", &[]);
+    let (code, stderr) = run_failing("node quorum-client", &[]);
     assert_eq!(code, 1);
     assert!(
-        said.contains("set PEER_PEER0_HOST and PEER_PEER0_PORT"),
-        "{said}"
+        stderr.contains("set PEER_PEER0_HOST and PEER_PEER0_PORT"),
+        "{stderr}"
     );
 }
 
 #[test]
-fn what_cannot_be_broken_is_named() {
-    let (code, said) = fails("node quorum-kv --bug read-two", &[]);
+fn rejects_unknown_bug_names() {
+    let (code, stderr) = run_failing("node quorum-kv --bug read-two", &[]);
     assert_eq!(code, 2);
-    assert!(said.contains("did you mean read-one"), "{said}");
-    let (code, said) = fails("node quorum-client --bug read-one", &[]);
+    assert!(stderr.contains("did you mean read-one"), "{stderr}");
+    let (code, stderr) = run_failing("node quorum-client --bug read-one", &[]);
     assert_eq!(code, 2);
     assert!(
-        said.contains("quorum-client has no bugs to inject"),
-        "{said}"
+        stderr.contains("quorum-client has no bugs to inject"),
+        "{stderr}"
     );
 }

@@ -1,14 +1,14 @@
-//! Virtual time where not everything is allowed: for a user without rights, and in a container.
+//! Tests virtual time in restricted environments: as an unprivileged user, and in a container.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use super::program::{Program, note_skipped};
-use super::run::{BINARY, Outcome, Run};
+use super::program::{Program, report_skipped};
+use super::run::{BINARY, RunBuilder, RunOutput};
 
-/// A user who owns nothing.
-const NOBODY: &[&str] = &[
+/// A command prefix that runs a program as the user `nobody`, without capabilities.
+const AS_NOBODY: &[&str] = &[
     "setpriv",
     "--reuid=65534",
     "--regid=65534",
@@ -18,9 +18,9 @@ const NOBODY: &[&str] = &[
     "--bounding-set=-all",
 ];
 
-/// The reference node by a copy of the binary that anybody may run; interpreters may be where only
-/// their owner may go.
-fn for_everybody() -> Program {
+/// Returns the reference broadcast node, run from a copy of the binary that all users can execute.
+/// A script would not do, because its interpreter may be in a private directory.
+fn world_executable_node() -> Program {
     let mut program = Program::missing("splitbrain");
     fs::copy(BINARY, &program.path).expect("a copy");
     for path in [program.dir(), &program.path] {
@@ -30,23 +30,24 @@ fn for_everybody() -> Program {
     program
 }
 
-fn outcome(program: &Program, under: &[&str], seed: &str) -> Outcome {
-    // Cargo names directories there that only their owner sees, and each look takes virtual time.
-    let under = [&["env", "-u", "LD_LIBRARY_PATH"], under].concat();
-    let run = Run::of("broadcast", program)
-        .with("--node-count", "3")
-        .with("--time-limit", "5")
-        .with("--nemesis", "partition,kill,pause")
-        .with("--nemesis-interval", "1")
-        .with("--time", "virtual")
-        .with("--seed", seed)
-        .under(&under, &program.path);
-    let outcome = run.done();
+fn run_wrapped(program: &Program, wrapper: &[&str], seed: &str) -> RunOutput {
+    // Cargo's `LD_LIBRARY_PATH` lists directories that only their owner can read. Each lookup costs
+    // virtual time, so the journal would depend on the user.
+    let wrapper = [&["env", "-u", "LD_LIBRARY_PATH"], wrapper].concat();
+    let run = RunBuilder::new("broadcast", program)
+        .flag("--node-count", "3")
+        .flag("--time-limit", "5")
+        .flag("--nemesis", "partition,kill,pause")
+        .flag("--nemesis-interval", "1")
+        .flag("--time", "virtual")
+        .flag("--seed", seed)
+        .wrapper(&wrapper, &program.path);
+    let outcome = run.output();
     fs::remove_dir_all(&outcome.dir).unwrap_or_default();
     outcome
 }
 
-fn hash(outcome: &Outcome) -> &str {
+fn journal_hash(outcome: &RunOutput) -> &str {
     outcome.document["journal_hash"]
         .as_str()
         .unwrap_or_default()
@@ -57,31 +58,35 @@ fn is_root() -> bool {
 }
 
 #[test]
-fn a_user_without_rights_gets_the_same_bytes_as_anybody() {
-    if !vtime::EXISTS {
-        return note_skipped("this build has no virtual time");
+fn unprivileged_user_gets_same_journal_as_root() {
+    if !vtime::IS_SUPPORTED {
+        return report_skipped("this build has no virtual time");
     }
     if !is_root() {
-        return note_skipped("only root can become another user");
+        return report_skipped("only root can become another user");
     }
-    let program = for_everybody();
-    let nobody = outcome(&program, NOBODY, "7");
+    let program = world_executable_node();
+    let nobody = run_wrapped(&program, AS_NOBODY, "7");
     nobody.assert_valid();
     assert_eq!(
         nobody.document["level"], "exact",
         "{}",
         nobody.document["level_why"]
     );
-    let root = outcome(&program, &[], "7");
+    let root = run_wrapped(&program, &[], "7");
     root.assert_valid();
-    assert_eq!(hash(&nobody), hash(&root));
-    assert_ne!(hash(&nobody), hash(&outcome(&program, NOBODY, "8")));
+    assert_eq!(journal_hash(&nobody), journal_hash(&root));
+    assert_ne!(
+        journal_hash(&nobody),
+        journal_hash(&run_wrapped(&program, AS_NOBODY, "8"))
+    );
 }
 
-/// Compiles the imitation of a container into the program's directory, and gives its path.
-fn container(program: &Program) -> Option<String> {
-    if !vtime::EXISTS {
-        note_skipped("this build has no virtual time");
+/// Compiles the helper that imitates a container's restrictions, and returns its path. Returns
+/// `None` if the test must be skipped.
+fn build_container(program: &Program) -> Option<String> {
+    if !vtime::IS_SUPPORTED {
+        report_skipped("this build has no virtual time");
         return None;
     }
     let container = program.dir().join("container");
@@ -94,64 +99,74 @@ fn container(program: &Program) -> Option<String> {
         .arg(&container)
         .status();
     if !built.is_ok_and(|status| status.success()) {
-        note_skipped("cc is not installed");
+        report_skipped("cc is not installed");
         return None;
     }
     Some(container.to_string_lossy().into_owned())
 }
 
-/// Demands that `doctor`, under this command, says all this.
-fn assert_doctor_says(under: &[&str], parts: &[&str]) {
-    let words = [under, &[BINARY, "doctor"]].concat();
-    let mut command = Command::new(words[0]);
-    command.args(&words[1..]).env("COLUMNS", "100");
-    let said = command.output().expect("the binary starts").stdout;
-    let said = String::from_utf8_lossy(&said);
-    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+/// Runs `splitbrain doctor` under the `wrapper` command and asserts that its output contains all
+/// `parts`.
+fn assert_doctor_prints(wrapper: &[&str], parts: &[&str]) {
+    let argv = [wrapper, &[BINARY, "doctor"]].concat();
+    let mut command = Command::new(argv[0]);
+    command.args(&argv[1..]).env("COLUMNS", "100");
+    let output = command.output().expect("failed to run doctor").stdout;
+    let output = String::from_utf8_lossy(&output);
+    let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in parts {
-        assert!(said.contains(part), "`{part}` is not in: {said}");
+        assert!(output.contains(part), "`{part}` is not in: {output}");
     }
 }
 
 #[test]
-fn doctor_names_the_flag_for_all_that_a_container_forbids() {
+fn doctor_suggests_docker_flags_for_each_restriction() {
     let program = Program::reference("echo");
-    let Some(container) = container(&program) else {
+    let Some(container) = build_container(&program) else {
         return;
     };
     let flag = "In Docker, add --security-opt seccomp=unconfined";
     let addresses = format!("not deterministic. {flag}");
     let namespaces = format!("(Linux 5.12 or later is required). {flag} --security-opt");
-    assert_doctor_says(
+    assert_doctor_prints(
         &[&container],
         &["may not be exact", &addresses, &namespaces],
     );
 
     let strict = [&container, "--no-ptrace"];
     let tracing = "use --time real, or allow ptrace. In Docker, add --security-opt seccomp=";
-    assert_doctor_says(&strict, &["real time only", "not permitted", tracing]);
-    let run = Run::echo(&program).under(&strict, &program.path).done();
+    assert_doctor_prints(&strict, &["real time only", "not permitted", tracing]);
+    let run = RunBuilder::echo(&program)
+        .wrapper(&strict, &program.path)
+        .output();
     assert_eq!(run.assert_valid().document["level"], "real");
 }
 
 #[test]
-fn doctor_and_the_verdict_say_what_this_build_lacks() {
+fn doctor_and_verdict_report_unsupported_features() {
     let node = Program::reference("echo");
-    let run = Run::echo(&node).done();
-    let why = run.assert_valid().document["level_why"].to_string();
-    assert_eq!(why.contains("this build for"), !vtime::EXISTS, "{why}");
-    if !vtime::EXISTS {
-        assert_doctor_says(
+    let run = RunBuilder::echo(&node).output();
+    let reason = run.assert_valid().document["level_why"].to_string();
+    assert_eq!(
+        reason.contains("this build for"),
+        !vtime::IS_SUPPORTED,
+        "{reason}"
+    );
+    if !vtime::IS_SUPPORTED {
+        assert_doctor_prints(
             &[],
             &["real time only", "are not deterministic", "container"],
         );
         assert_eq!(
-            Run::echo(&node).with("--time", "virtual").done().exit,
+            RunBuilder::echo(&node)
+                .flag("--time", "virtual")
+                .output()
+                .exit_code,
             Some(2)
         );
     }
-    if !sandbox::EXISTS {
-        assert_doctor_says(
+    if !sandbox::IS_SUPPORTED {
+        assert_doctor_prints(
             &[],
             &[
                 "none (not isolated: everything)",
@@ -160,29 +175,35 @@ fn doctor_and_the_verdict_say_what_this_build_lacks() {
         );
         assert_eq!(run.document["sandbox"], "none");
         assert_eq!(
-            Run::echo(&node).with("--sandbox", "on").done().exit,
+            RunBuilder::echo(&node)
+                .flag("--sandbox", "on")
+                .output()
+                .exit_code,
             Some(78)
         );
     }
 }
 
 #[test]
-fn in_a_container_time_is_virtual_and_the_report_says_what_is_missing() {
-    let program = for_everybody();
-    let Some(container) = container(&program) else {
+fn container_run_reports_reduced_determinism() {
+    let program = world_executable_node();
+    let Some(container) = build_container(&program) else {
         return;
     };
-    let under: Vec<&str> = if is_root() {
-        NOBODY.iter().copied().chain([&*container]).collect()
+    let wrapper: Vec<&str> = if is_root() {
+        AS_NOBODY.iter().copied().chain([&*container]).collect()
     } else {
         vec![&container]
     };
-    let one = outcome(&program, &under, "7");
-    one.assert_valid();
-    assert_eq!(one.document["time_mode"], "virtual");
-    assert_eq!(one.document["level"], "virtual");
-    let why = one.document["level_why"].to_string();
-    assert!(why.contains("memory addresses vary"), "{why}");
-    // The node shows no addresses, so it repeats all the same.
-    assert_eq!(hash(&one), hash(&outcome(&program, &under, "7")));
+    let first = run_wrapped(&program, &wrapper, "7");
+    first.assert_valid();
+    assert_eq!(first.document["time_mode"], "virtual");
+    assert_eq!(first.document["level"], "virtual");
+    let reason = first.document["level_why"].to_string();
+    assert!(reason.contains("memory addresses vary"), "{reason}");
+    // The node's output does not depend on addresses, so the journal is still reproducible.
+    assert_eq!(
+        journal_hash(&first),
+        journal_hash(&run_wrapped(&program, &wrapper, "7"))
+    );
 }

@@ -1,4 +1,4 @@
-//! Runs of the built binary, and questions about what came out.
+//! Runs the `splitbrain` binary and inspects its results.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,94 +13,95 @@ use super::program::Program;
 /// The binary under test.
 pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
 
-/// A command line for one run. Short by default; later flags win over earlier ones only where
-/// the command line allows it, so what differs is given here.
-pub(crate) struct Run<'a> {
+/// A builder for a `splitbrain test` command line. Defaults to a short run on one node.
+pub(crate) struct RunBuilder<'a> {
     program: &'a Program,
     flags: Vec<(String, String)>,
-    bare: Vec<String>,
-    /// A command that runs the binary, and the binary.
-    under: Vec<String>,
+    switches: Vec<String>,
+    /// An optional wrapper command, followed by the path of the binary.
+    launcher: Vec<String>,
 }
 
-/// What a run left.
-pub(crate) struct Outcome {
-    pub(crate) exit: Option<i32>,
+/// The exit code, output and run directory of a finished run.
+pub(crate) struct RunOutput {
+    pub(crate) exit_code: Option<i32>,
     pub(crate) document: Value,
     pub(crate) stderr: String,
     pub(crate) dir: PathBuf,
 }
 
-/// A line of the journal.
+/// An owned, parsed line of the journal.
 #[derive(Debug)]
-pub(crate) struct Line {
+pub(crate) struct JournalEntry {
     pub(crate) time_ns: u64,
     pub(crate) id: Option<u64>,
     pub(crate) event: JournalEvent,
     pub(crate) src: String,
     pub(crate) dest: String,
     pub(crate) body: String,
-    pub(crate) why: String,
+    pub(crate) reason: String,
 }
 
-impl<'a> Run<'a> {
+impl<'a> RunBuilder<'a> {
+    /// Creates a run of the `echo` workload.
     pub(crate) fn echo(program: &'a Program) -> Self {
-        Self::of("echo", program)
+        Self::new("echo", program)
     }
 
-    pub(crate) fn of(workload: &str, program: &'a Program) -> Self {
+    /// Creates a half-second run of `workload` on one node, with seed 1.
+    pub(crate) fn new(workload: &str, program: &'a Program) -> Self {
         let run = Self {
             program,
             flags: Vec::new(),
-            bare: Vec::new(),
-            under: vec![BINARY.to_owned()],
+            switches: Vec::new(),
+            launcher: vec![BINARY.to_owned()],
         };
-        run.with("--workload", workload)
-            .with("--node-count", "1")
-            .with("--rate", "50")
-            .with("--time-limit", "0.5")
-            .with("--recovery", "5")
-            .with("--seed", "1")
+        run.flag("--workload", workload)
+            .flag("--node-count", "1")
+            .flag("--rate", "50")
+            .flag("--time-limit", "0.5")
+            .flag("--recovery", "5")
+            .flag("--seed", "1")
     }
 
-    /// Sets a flag, instead of an earlier value.
-    pub(crate) fn with(mut self, flag: &str, value: &str) -> Self {
+    /// Sets a flag, replacing any earlier value.
+    pub(crate) fn flag(mut self, flag: &str, value: &str) -> Self {
         self.flags.retain(|(earlier, _)| earlier != flag);
         self.flags.push((flag.to_owned(), value.to_owned()));
         self
     }
 
     /// Sets a flag that has no value.
-    pub(crate) fn bare(mut self, flag: &str) -> Self {
-        self.bare.push(flag.to_owned());
+    pub(crate) fn switch(mut self, flag: &str) -> Self {
+        self.switches.push(flag.to_owned());
         self
     }
 
-    /// Has this copy of the binary run by another command.
-    pub(crate) fn under(mut self, command: &[&str], binary: &Path) -> Self {
+    /// Runs `binary` instead of the default binary, under the wrapper `command`.
+    pub(crate) fn wrapper(mut self, command: &[&str], binary: &Path) -> Self {
         let binary = binary.to_string_lossy().into_owned();
         let words = command.iter().map(|word| (*word).to_owned());
-        self.under = words.chain([binary]).collect();
+        self.launcher = words.chain([binary]).collect();
         self
     }
 
-    fn out(&self) -> PathBuf {
+    fn out_dir(&self) -> PathBuf {
         self.program.dir().join("run")
     }
 
     fn command(&self) -> Command {
-        let mut command = Command::new(&self.under[0]);
+        let mut command = Command::new(&self.launcher[0]);
         command
-            .args(&self.under[1..])
+            .args(&self.launcher[1..])
             .current_dir(self.program.dir())
-            // It would flush for those who forget to.
+            // Unbuffered output would hide a node's missing flush.
             .env_remove("PYTHONUNBUFFERED")
             .args(["test", "--quiet", "--format", "json", "--bin"])
             .arg(&self.program.path)
             .arg("--out")
-            .arg(self.out())
+            .arg(self.out_dir())
             .args(self.flags.iter().flat_map(|(flag, value)| [flag, value]))
-            .args(&self.bare)
+            .args(&self.switches)
             .arg("--")
             .args(&self.program.args)
             .stdin(Stdio::null())
@@ -109,66 +110,70 @@ impl<'a> Run<'a> {
         command
     }
 
-    /// Runs to the end.
-    pub(crate) fn done(&self) -> Outcome {
-        self.begun().wait()
+    /// Runs the command and waits for it to finish.
+    pub(crate) fn output(&self) -> RunOutput {
+        self.spawn().wait()
     }
 
-    /// Starts, for tests that do something meanwhile.
-    pub(crate) fn begun(&self) -> Running {
-        Running {
-            child: self.command().spawn().expect("the binary starts"),
-            dir: self.out(),
+    /// Starts the command without waiting for it.
+    pub(crate) fn spawn(&self) -> RunHandle {
+        RunHandle {
+            child: self.command().spawn().expect("failed to spawn splitbrain"),
+            dir: self.out_dir(),
         }
     }
 }
 
-/// A run that is under way.
-pub(crate) struct Running {
+/// A handle to a run in progress.
+pub(crate) struct RunHandle {
     pub(crate) child: Child,
     pub(crate) dir: PathBuf,
 }
 
-impl Running {
-    pub(crate) fn wait(self) -> Outcome {
-        let output = self.child.wait_with_output().expect("the binary ends");
+impl RunHandle {
+    /// Waits for the run to finish and collects its output.
+    pub(crate) fn wait(self) -> RunOutput {
+        let output = self.child.wait_with_output().expect("wait failed");
         let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-        Outcome {
-            exit: output.status.code(),
+        RunOutput {
+            exit_code: output.status.code(),
             document: serde_json::from_slice(&output.stdout).unwrap_or_default(),
             stderr,
             dir: self.dir,
         }
     }
 
-    /// How many whole lines the history has by now.
-    pub(crate) fn history_lines(&self) -> usize {
+    /// Returns the number of complete lines written to the history so far.
+    pub(crate) fn history_line_count(&self) -> usize {
         let history = fs::read(self.dir.join("history.jsonl")).unwrap_or_default();
         history.iter().filter(|byte| **byte == b'\n').count()
     }
 }
 
-impl Outcome {
-    /// Demands that the run is valid, and says what was wrong if it is not.
+impl RunOutput {
+    /// Asserts that the verdict is valid and the exit code is 0.
     pub(crate) fn assert_valid(&self) -> &Self {
-        assert_eq!(self.exit, Some(0), "{self}");
+        assert_eq!(self.exit_code, Some(0), "{self}");
         assert_eq!(self.document["verdict"], "valid", "{self}");
         self
     }
 
+    /// Asserts that the verdict is invalid and the exit code is 1.
     pub(crate) fn assert_invalid(&self) -> &Self {
-        assert_eq!(self.exit, Some(1), "{self}");
+        assert_eq!(self.exit_code, Some(1), "{self}");
         assert_eq!(self.document["verdict"], "invalid", "{self}");
         self
     }
 
+    /// Returns the result of the named check, and panics if there is none.
     pub(crate) fn check(&self, name: &str) -> &Value {
         let checks = self.document["checks"].as_array();
         let found = checks.and_then(|all| all.iter().find(|check| check["name"] == name));
         found.unwrap_or_else(|| panic!("no check {name}: {self}"))
     }
 
-    /// The summary of the only anomaly of this type, which makes its check invalid.
+    /// Returns the summary of the anomaly of type `kind`. Asserts that there is exactly one, and
+    /// that `check` failed.
     pub(crate) fn anomaly(&self, check: &str, kind: &str) -> &str {
         let all = self.anomalies(check, kind);
         assert_eq!(all.len(), 1, "anomalies {kind}: {self}");
@@ -176,16 +181,17 @@ impl Outcome {
         all[0]
     }
 
-    /// The summaries of all anomalies of this type.
+    /// Returns the summaries of all anomalies of type `kind` that `check` reported.
     pub(crate) fn anomalies(&self, check: &str, kind: &str) -> Vec<&str> {
-        let of_kind = |a: &&Value| a["type"] == kind;
+        let has_kind = |a: &&Value| a["type"] == kind;
         let all = self.check(check)["anomalies"].as_array();
-        let all = all.into_iter().flatten().filter(of_kind);
+        let all = all.into_iter().flatten().filter(has_kind);
         all.filter_map(|a| a["summary"].as_str()).collect()
     }
 
-    /// Demands that the anomaly's sentence has all these parts.
-    pub(crate) fn assert_says(&self, check: &str, kind: &str, parts: &[&str]) -> &Self {
+    /// Asserts that `check` reported one anomaly of type `kind`, and that its summary contains all
+    /// `parts`.
+    pub(crate) fn assert_anomaly_contains(&self, check: &str, kind: &str, parts: &[&str]) -> &Self {
         let summary = self.anomaly(check, kind);
         for part in parts {
             assert!(summary.contains(part), "`{part}` is not in: {summary}");
@@ -193,57 +199,58 @@ impl Outcome {
         self
     }
 
-    /// How many operations were acknowledged.
-    pub(crate) fn ok(&self) -> u64 {
+    /// Returns the number of acknowledged operations.
+    pub(crate) fn ok_count(&self) -> u64 {
         self.document["stats"]["ops"]["ok"]
             .as_u64()
             .unwrap_or_else(|| panic!("no document: {self}"))
     }
 
-    /// Demands that what went well was judged although something was wrong.
-    pub(crate) fn assert_others_judged(&self) -> &Self {
-        assert!(self.ok() > 0, "{self}");
+    /// Asserts that the `echo` check still ran and passed on the operations that succeeded.
+    pub(crate) fn assert_echo_check_passed(&self) -> &Self {
+        assert!(self.ok_count() > 0, "{self}");
         assert_eq!(self.check("echo")["verdict"], "valid", "{self}");
         self
     }
 
-    /// A figure of the check `protocol`: how often something noteworthy happened.
-    pub(crate) fn noted(&self, name: &str) -> u64 {
+    /// Returns how often the `protocol` check counted the problem `name`.
+    pub(crate) fn problem_count(&self, name: &str) -> u64 {
         self.check("protocol")["figures"][name]
             .as_u64()
             .unwrap_or_default()
     }
 
-    /// What a node left in its working directory.
-    pub(crate) fn node_file(&self, node: &str, name: &str) -> Option<Vec<u8>> {
+    /// Reads a file from a node's working directory.
+    pub(crate) fn read_node_file(&self, node: &str, name: &str) -> Option<Vec<u8>> {
         fs::read(self.dir.join("nodes").join(node).join(name)).ok()
     }
 
-    pub(crate) fn journal(&self) -> Vec<Line> {
-        journal_of(&self.dir)
+    /// Reads the run's journal.
+    pub(crate) fn journal(&self) -> Vec<JournalEntry> {
+        read_journal(&self.dir)
     }
 }
 
-impl std::fmt::Display for Outcome {
+impl std::fmt::Display for RunOutput {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
             "exit {:?}\n{:#}\n{}",
-            self.exit, self.document, self.stderr
+            self.exit_code, self.document, self.stderr
         )
     }
 }
 
-/// The journal of a run directory, as far as it was written.
-pub(crate) fn journal_of(dir: &Path) -> Vec<Line> {
+/// Reads the journal of a run directory, which may be incomplete.
+pub(crate) fn read_journal(dir: &Path) -> Vec<JournalEntry> {
     let mut reader = RunDir::open(dir)
         .and_then(|run| run.read_journal())
-        .expect("a journal");
+        .expect("failed to open the journal");
     let mut lines = Vec::new();
-    while let Some(bytes) = reader.next_line().expect("a readable journal") {
-        let line = results::run_dir::JournalLine::parse(bytes).expect("a line of the journal");
+    while let Some(bytes) = reader.next_line().expect("failed to read the journal") {
+        let line = results::run_dir::JournalLine::parse(bytes).expect("invalid journal line");
         let text = |field: Option<std::borrow::Cow<'_, str>>| field.unwrap_or_default().into();
-        lines.push(Line {
+        lines.push(JournalEntry {
             time_ns: line.time,
             id: line.id,
             event: line.event,
@@ -253,7 +260,7 @@ pub(crate) fn journal_of(dir: &Path) -> Vec<Line> {
                 .unwrap_or_default(),
             src: text(line.src),
             dest: text(line.dest),
-            why: text(line.why),
+            reason: text(line.why),
         });
     }
     lines

@@ -1,4 +1,5 @@
-//! Ctrl-C, SIGTERM and worse in the middle of a run: what was recorded stays, processes do not.
+//! Tests signals sent to the harness during a run. The recorded data must survive, and all node
+//! processes must exit.
 
 use std::fs;
 use std::path::Path;
@@ -7,86 +8,87 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::proc::{self, until, with_argument};
-use crate::program::{Program, python};
-use crate::run::{Outcome, Run, Running, journal_of};
+use crate::proc::{self, find_pids_by_arg, poll_until};
+use crate::program::{Program, python_node};
+use crate::run::{RunBuilder, RunHandle, RunOutput, read_journal};
 
-/// A node that answers for as long as it is asked, and can be found by its only argument.
-fn marked(functions: &str) -> Option<(Program, String)> {
-    let mut node = python(functions).filter(|_| proc::is_there())?;
-    let mark = format!("--mark={}", node.dir().display());
-    node.args.push(mark.clone());
-    Some((node, mark))
+/// Creates a Python node with a unique marker argument by which its processes can be found. Returns
+/// the node and the marker.
+fn node_with_marker(functions: &str) -> Option<(Program, String)> {
+    let mut node = python_node(functions).filter(|_| proc::require_procfs())?;
+    let marker = format!("--mark={}", node.dir().display());
+    node.args.push(marker.clone());
+    Some((node, marker))
 }
 
-/// A run that lasts until somebody ends it, two nodes of which have answered requests.
-fn in_the_middle(node: &Program) -> Running {
-    let running = long(node).begun();
-    until("operations in the history", || {
-        (running.history_lines() >= 20).then_some(())
+/// Starts a long run on two nodes and waits until its history has at least 20 lines.
+fn start_and_wait_for_ops(node: &Program) -> RunHandle {
+    let running = long_run(node).spawn();
+    poll_until("operations in the history", || {
+        (running.history_line_count() >= 20).then_some(())
     });
     running
 }
 
-fn long(node: &Program) -> Run<'_> {
-    Run::echo(node)
-        .with("--node-count", "2")
-        .with("--time-limit", "1000")
+fn long_run(node: &Program) -> RunBuilder<'_> {
+    RunBuilder::echo(node)
+        .flag("--node-count", "2")
+        .flag("--time-limit", "1000")
 }
 
-fn signal(running: &Running, signal: Signal) {
-    let pid = i32::try_from(running.child.id()).expect("a process id");
-    kill(Pid::from_raw(pid), signal).expect("the harness runs");
+fn send_signal(running: &RunHandle, signal: Signal) {
+    let pid = i32::try_from(running.child.id()).expect("a PID fits in i32");
+    kill(Pid::from_raw(pid), signal).expect("failed to signal the harness");
 }
 
-fn assert_nobody_left(mark: &str) {
-    let left = with_argument(mark);
-    assert!(left.is_empty(), "processes {left:?} are left");
+fn assert_no_processes_left(marker: &str) {
+    let left = find_pids_by_arg(marker);
+    assert!(left.is_empty(), "processes {left:?} are still running");
 }
 
-/// What an interrupted run must have left.
-fn assert_kept(outcome: &Outcome) {
+/// Asserts that an interrupted run wrote an unknown verdict and left a readable run directory.
+fn assert_interrupted_run_saved(outcome: &RunOutput) {
     assert_eq!(outcome.document["interrupted"], true, "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
     let file = fs::read_to_string(outcome.dir.join("verdict.json")).expect("verdict.json");
     let file: Value = serde_json::from_str(&file).expect("JSON");
     assert_eq!(file, outcome.document);
-    assert!(outcome.ok() > 5, "{outcome}");
-    assert_record_reads(&outcome.dir);
+    assert!(outcome.ok_count() > 5, "{outcome}");
+    assert_run_dir_is_readable(&outcome.dir);
 }
 
-fn assert_record_reads(dir: &Path) {
+fn assert_run_dir_is_readable(dir: &Path) {
     let plan = fs::read_to_string(dir.join("plan.json")).expect("plan.json");
     serde_json::from_str::<Value>(&plan).expect("JSON");
     let history = fs::read_to_string(dir.join("history.jsonl")).expect("history.jsonl");
-    let (whole, _) = history.rsplit_once('\n').expect("a line");
-    let lines: Vec<Value> = whole
+    let (complete_lines, _) = history.rsplit_once('\n').expect("a line");
+    let lines: Vec<Value> = complete_lines
         .lines()
         .map(|line| serde_json::from_str(line).expect("a line of the history"))
         .collect();
     assert!(lines.iter().filter(|line| line["type"] == "ok").count() > 5);
-    let answers = journal_of(dir);
-    let answers = answers.iter().filter(|line| line.body.contains("echo_ok"));
-    assert!(answers.count() > 5, "answers in the journal");
+    let journal = read_journal(dir);
+    let responses = journal.iter().filter(|line| line.body.contains("echo_ok"));
+    assert!(responses.count() > 5, "too few responses in the journal");
 }
 
 #[test]
-fn ctrl_c_keeps_the_record_and_leaves_nobody() {
-    let Some((node, mark)) = marked("def on(m): echo(m)") else {
+fn sigint_saves_run_and_kills_nodes() {
+    let Some((node, marker)) = node_with_marker("def on(m): echo(m)") else {
         return;
     };
-    let running = in_the_middle(&node);
-    signal(&running, Signal::SIGINT);
+    let running = start_and_wait_for_ops(&node);
+    send_signal(&running, Signal::SIGINT);
     let outcome = running.wait();
-    assert_eq!(outcome.exit, Some(130), "{outcome}");
-    assert_nobody_left(&mark);
-    assert_kept(&outcome);
+    assert_eq!(outcome.exit_code, Some(130), "{outcome}");
+    assert_no_processes_left(&marker);
+    assert_interrupted_run_saved(&outcome);
     let summary = outcome.document["summary"].as_str().unwrap_or_default();
     assert!(summary.contains("interrupted (Ctrl-C)"), "{summary}");
 }
 
-/// Each node has a child in its group, one in a session of its own, and a daemon.
-const FAMILY: &str = "
+/// A node that spawns a child in its process group, a child in a new session, and a daemon.
+const FORKING_NODE: &str = "
 import subprocess
 rest = [sys.executable, '-c', 'import time; time.sleep(1000)', sys.argv[1]]
 def on_init(m):
@@ -103,90 +105,91 @@ def on(m):
     echo(m)";
 
 #[test]
-fn sigterm_leaves_no_descendants_either() {
-    let Some((node, mark)) = marked(FAMILY) else {
+fn sigterm_kills_all_descendants() {
+    let Some((node, marker)) = node_with_marker(FORKING_NODE) else {
         return;
     };
-    let running = in_the_middle(&node);
-    until("all descendants", || {
-        // Two nodes and three children of each. The helpers of sandboxes look like the harness.
-        let harness = with_argument("--bin");
-        (with_argument(&mark)
+    let running = start_and_wait_for_ops(&node);
+    poll_until("all descendants", || {
+        // Expect two nodes with three descendants each. Exclude the harness and its sandbox
+        // helpers, whose command lines also contain the marker.
+        let harness = find_pids_by_arg("--bin");
+        (find_pids_by_arg(&marker)
             .iter()
             .filter(|pid| !harness.contains(pid))
             .count()
             == 2 * 4)
             .then_some(())
     });
-    signal(&running, Signal::SIGTERM);
+    send_signal(&running, Signal::SIGTERM);
     let outcome = running.wait();
-    assert_eq!(outcome.exit, Some(143), "{outcome}");
-    assert_nobody_left(&mark);
-    assert_kept(&outcome);
+    assert_eq!(outcome.exit_code, Some(143), "{outcome}");
+    assert_no_processes_left(&marker);
+    assert_interrupted_run_saved(&outcome);
 }
 
 #[test]
-fn descendants_are_gone_after_an_ordinary_end_too() {
-    let Some((node, mark)) = marked(FAMILY) else {
+fn normal_exit_kills_all_descendants() {
+    let Some((node, marker)) = node_with_marker(FORKING_NODE) else {
         return;
     };
-    let outcome = Run::echo(&node).with("--node-count", "2").done();
+    let outcome = RunBuilder::echo(&node).flag("--node-count", "2").output();
     outcome.assert_valid();
-    assert_nobody_left(&mark);
+    assert_no_processes_left(&marker);
 }
 
 #[test]
-fn an_interrupt_before_the_first_operation_blames_nobody() {
+fn interrupt_during_init_gives_unknown_verdict() {
     let functions = "
 def on_init(m):
     open('asked', 'w').close()
 def on(m):
     pass";
-    let Some((node, mark)) = marked(functions) else {
+    let Some((node, marker)) = node_with_marker(functions) else {
         return;
     };
-    // In virtual time the thousand seconds would be over at once.
-    let running = long(&node)
-        .with("--init-timeout", "1000000")
-        .with("--time", "real")
-        .begun();
-    until("init", || {
+    // Use real time, because the 1000-second timeout would expire instantly in virtual time.
+    let running = long_run(&node)
+        .flag("--init-timeout", "1000000")
+        .flag("--time", "real")
+        .spawn();
+    poll_until("init", || {
         running.dir.join("nodes/n0/asked").exists().then_some(())
     });
-    signal(&running, Signal::SIGINT);
+    send_signal(&running, Signal::SIGINT);
     let outcome = running.wait();
-    assert_eq!(outcome.exit, Some(130), "{outcome}");
+    assert_eq!(outcome.exit_code, Some(130), "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
     assert_eq!(outcome.document["interrupted"], true, "{outcome}");
-    assert_nobody_left(&mark);
+    assert_no_processes_left(&marker);
 }
 
 #[test]
-fn a_violation_before_the_interrupt_stays_one() {
-    let Some((node, _)) = marked("def on(m): write('?\\n'); echo(m)") else {
+fn violation_before_interrupt_is_still_reported() {
+    let Some((node, _)) = node_with_marker("def on(m): write('?\\n'); echo(m)") else {
         return;
     };
-    let running = in_the_middle(&node);
-    // The end of the terminal is an end like any other.
-    signal(&running, Signal::SIGHUP);
+    let running = start_and_wait_for_ops(&node);
+    // SIGHUP (terminal closed) is handled like SIGTERM.
+    send_signal(&running, Signal::SIGHUP);
     let outcome = running.wait();
-    assert_eq!(outcome.exit, Some(143), "{outcome}");
+    assert_eq!(outcome.exit_code, Some(143), "{outcome}");
     assert_eq!(outcome.document["verdict"], "invalid", "{outcome}");
     assert_eq!(outcome.document["interrupted"], true, "{outcome}");
 }
 
 #[test]
-fn a_harness_that_is_killed_leaves_a_readable_record_and_no_nodes() {
-    let Some((node, mark)) = marked("def on(m): echo(m)") else {
+fn sigkill_leaves_readable_run_dir_and_no_nodes() {
+    let Some((node, marker)) = node_with_marker("def on(m): echo(m)") else {
         return;
     };
-    let running = in_the_middle(&node);
-    signal(&running, Signal::SIGKILL);
+    let running = start_and_wait_for_ops(&node);
+    send_signal(&running, Signal::SIGKILL);
     let outcome = running.wait();
-    assert_eq!(outcome.exit, None, "{outcome}");
-    until("the end of all nodes", || {
-        with_argument(&mark).is_empty().then_some(())
+    assert_eq!(outcome.exit_code, None, "{outcome}");
+    poll_until("the end of all nodes", || {
+        find_pids_by_arg(&marker).is_empty().then_some(())
     });
     assert!(!outcome.dir.join("verdict.json").exists());
-    assert_record_reads(&outcome.dir);
+    assert_run_dir_is_readable(&outcome.dir);
 }

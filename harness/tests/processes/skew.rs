@@ -1,22 +1,24 @@
-//! Clocks that go wrong, as a program sees them: when, by how much, and that they are right again.
+//! Tests clock skew as nodes observe it: when it starts, how large it is, and that it ends.
 
 use std::fs;
 
 use results::run_dir::JournalEvent;
 use serde_json::Value;
 
-use crate::program::{Program, note_skipped, python};
-use crate::run::{Line, Outcome, Run};
+use crate::program::{Program, python_node, report_skipped};
+use crate::run::{JournalEntry, RunBuilder, RunOutput};
 
-/// What a wall clock shows when a run in virtual time begins: 2024-01-01.
-const WALL_NS: i64 = 1_704_067_200_000_000_000;
+/// The wall-clock time at the start of a virtual-time run (2024-01-01), in nanoseconds since the
+/// Unix epoch.
+const START_WALL_TIME_NS: i64 = 1_704_067_200_000_000_000;
 
-/// Reading clocks and writing a line takes a little, and a fault finds a node at work.
-const ACCURACY_NS: i64 = 1_000_000;
+/// The allowed error of a clock reading. Reading and reporting take some time, and a fault can
+/// start while a node is running.
+const TOLERANCE_NS: i64 = 1_000_000;
 
-/// Tells itself what its clocks show, and the run's journal says when it did. A clock that counts
-/// never goes back, however often it is read.
-const TELLS_CLOCKS: &str = "
+/// A node that sends its clock readings to itself, so that the journal records them with the true
+/// time. It also asserts that the monotonic clock never goes backwards.
+const CLOCK_REPORTING_NODE: &str = "
 last = 0
 def look():
     global last
@@ -33,9 +35,9 @@ def on(m):
         send(me, dict(clocks, type='clocks'))
         echo(m)";
 
-/// What a node's clocks showed at a moment of the run.
+/// A node's clock readings at one point in the run.
 #[derive(Debug)]
-struct Look {
+struct ClockReading {
     time_ns: i64,
     node: String,
     wall_ns: i64,
@@ -43,170 +45,180 @@ struct Look {
     pid: i64,
 }
 
-/// A fault as it happened.
-struct Skewed {
-    from_ns: i64,
-    until_ns: i64,
+/// A skew fault, with its actual start and end times from the journal.
+struct SkewFault {
+    start_ns: i64,
+    end_ns: i64,
     nodes: Vec<String>,
     offset_ns: i64,
     drift_ppm: i64,
 }
 
-impl Skewed {
-    fn concerns(&self, look: &Look) -> bool {
-        let during = (self.from_ns..self.until_ns).contains(&look.time_ns);
-        during && self.nodes.contains(&look.node)
+impl SkewFault {
+    fn affects(&self, reading: &ClockReading) -> bool {
+        let during = (self.start_ns..self.end_ns).contains(&reading.time_ns);
+        during && self.nodes.contains(&reading.node)
     }
 
-    /// By how much it makes the clocks of its nodes drift until this moment.
-    fn drifted_ns(&self, time_ns: i64) -> i64 {
-        let passed = time_ns.min(self.until_ns) - self.from_ns;
-        passed.max(0) * self.drift_ppm / 1_000_000
+    /// Returns the drift that this fault has accumulated on its nodes by `time_ns`.
+    fn drift_ns(&self, time_ns: i64) -> i64 {
+        let elapsed_ns = time_ns.min(self.end_ns) - self.start_ns;
+        elapsed_ns.max(0) * self.drift_ppm / 1_000_000
     }
 }
 
-fn echo(program: &Program) -> Run<'_> {
-    Run::of("echo", program).with("--node-count", "3")
+fn echo_run(program: &Program) -> RunBuilder<'_> {
+    RunBuilder::new("echo", program).flag("--node-count", "3")
 }
 
-/// A long run that is done twice; nothing where a run has the machine's clock.
-fn skewed(program: &Program, nemesis: &str) -> Option<Outcome> {
-    let quiet = echo(program).done();
-    if quiet.document["level"] == "real" {
-        note_skipped(&quiet.document["level_why"].to_string());
+/// Performs a long run with `--verify` under the given faults. Returns `None` if virtual time is
+/// unavailable.
+fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
+    let probe = echo_run(program).output();
+    if probe.document["level"] == "real" {
+        report_skipped(&probe.document["level_why"].to_string());
         return None;
     }
-    fs::remove_dir_all(&quiet.dir).expect("the quiet run is gone");
-    let outcome = echo(program)
-        .with("--nemesis", nemesis)
-        .with("--nemesis-interval", "2")
-        .with("--time-limit", "80")
-        .bare("--verify")
-        .done();
+    fs::remove_dir_all(&probe.dir).expect("failed to remove the probe run");
+    let outcome = echo_run(program)
+        .flag("--nemesis", nemesis)
+        .flag("--nemesis-interval", "2")
+        .flag("--time-limit", "80")
+        .switch("--verify")
+        .output();
     outcome.assert_valid();
     assert_eq!(outcome.document["level"], "exact", "{outcome}");
     assert_eq!(outcome.check("replay")["verdict"], "valid", "{outcome}");
     Some(outcome)
 }
 
-fn looks(journal: &[Line]) -> Vec<Look> {
+fn clock_readings(journal: &[JournalEntry]) -> Vec<ClockReading> {
     let sent = journal.iter().filter(|l| l.event == JournalEvent::Send);
-    let look = |line: &Line| {
+    let parse_reading = |line: &JournalEntry| {
         let body: Value = serde_json::from_str(&line.body).expect("JSON");
-        let shown = |clock: &str| body[clock].as_i64().expect("a number");
-        (body["type"] == "clocks").then(|| Look {
+        let field = |clock: &str| body[clock].as_i64().expect("a number");
+        (body["type"] == "clocks").then(|| ClockReading {
             time_ns: line.time_ns as i64,
             node: line.src.clone(),
-            wall_ns: shown("wall"),
-            monotonic_ns: shown("monotonic"),
-            pid: shown("pid"),
+            wall_ns: field("wall"),
+            monotonic_ns: field("monotonic"),
+            pid: field("pid"),
         })
     };
-    sent.filter_map(look).collect()
+    sent.filter_map(parse_reading).collect()
 }
 
-/// What the plan says of `skew`, at the times of the journal. These faults do not overlap.
-fn faults(outcome: &Outcome, journal: &[Line]) -> Vec<Skewed> {
+/// Returns the planned skew faults with their times from the journal. Relies on skew faults never
+/// overlapping.
+fn skew_faults(outcome: &RunOutput, journal: &[JournalEntry]) -> Vec<SkewFault> {
     let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
     let plan: Value = serde_json::from_str(&plan).expect("JSON");
     let lines = journal.iter().filter(|l| l.event == JournalEvent::Fault);
-    let mut lines = lines.filter(|line| line.why.starts_with("skew: "));
-    let mut when = |what: String| {
-        let line = lines.next().expect("it happened");
-        assert_eq!(line.why, what);
+    let mut lines = lines.filter(|line| line.reason.starts_with("skew: "));
+    let mut next_event_time = |description: String| {
+        let line = lines.next().expect("every planned fault is in the journal");
+        assert_eq!(line.reason, description);
         line.time_ns as i64
     };
-    let mut one = |fault: &Value| {
+    let mut parse_fault = |fault: &Value| {
         let skew = fault["action"].get("skew")?;
-        let what = fault["what"].as_str()?;
+        let description = fault["what"].as_str()?;
         let number = |name: &str| skew["change"][name].as_i64();
         let nodes = skew["nodes"].as_array()?.iter();
-        Some(Skewed {
-            from_ns: when(format!("skew: {what} (begins)")),
-            until_ns: when(format!("skew: {what} (ends)")),
+        Some(SkewFault {
+            start_ns: next_event_time(format!("skew: {description} (begins)")),
+            end_ns: next_event_time(format!("skew: {description} (ends)")),
             nodes: nodes.map(|index| format!("n{index}")).collect(),
             offset_ns: number("offset_ns")?,
             drift_ppm: number("drift_ppm")?,
         })
     };
     let faults = plan["faults"].as_array().expect("faults");
-    faults.iter().filter_map(&mut one).collect()
+    faults.iter().filter_map(&mut parse_fault).collect()
 }
 
-/// Demands that clocks show what the plan makes of them, at nodes that it concerns and at others;
-/// gives how many looks were at wrong clocks and at right ones.
-fn assert_shown(looks: &[Look], faults: &[Skewed]) -> (usize, usize) {
-    // Nobody knows when the machine was switched on, but it is the same for all nodes.
-    let since_ns = looks[0].monotonic_ns - looks[0].time_ns;
-    let mut wrong = 0;
-    for look in looks {
-        let time_ns = look.time_ns;
-        let now = faults.iter().find(|fault| fault.concerns(look));
-        let off_ns = now.map_or(0, |f| f.offset_ns + f.drifted_ns(time_ns));
-        let error = look.wall_ns - WALL_NS - time_ns - off_ns;
-        assert!(error.abs() < ACCURACY_NS, "{look:?} is {error} ns off");
-        let mine = faults.iter().filter(|f| f.nodes.contains(&look.node));
-        let drifted: i64 = mine.map(|fault| fault.drifted_ns(time_ns)).sum();
-        let error = look.monotonic_ns - since_ns - time_ns - drifted;
-        assert!(error.abs() < ACCURACY_NS, "{look:?} is {error} ns off");
-        wrong += usize::from(off_ns.abs() > ACCURACY_NS);
+/// Asserts that every reading matches the planned skew, on affected and unaffected nodes alike.
+/// Returns the number of skewed and of accurate readings.
+fn assert_readings_match(readings: &[ClockReading], faults: &[SkewFault]) -> (usize, usize) {
+    // The monotonic clock's origin is arbitrary, but it is the same on all nodes.
+    let origin_ns = readings[0].monotonic_ns - readings[0].time_ns;
+    let mut skewed_count = 0;
+    for reading in readings {
+        let time_ns = reading.time_ns;
+        let active = faults.iter().find(|fault| fault.affects(reading));
+        let skew_ns = active.map_or(0, |f| f.offset_ns + f.drift_ns(time_ns));
+        let error = reading.wall_ns - START_WALL_TIME_NS - time_ns - skew_ns;
+        assert!(error.abs() < TOLERANCE_NS, "{reading:?} is {error} ns off");
+        let node_faults = faults.iter().filter(|f| f.nodes.contains(&reading.node));
+        let total_drift_ns: i64 = node_faults.map(|fault| fault.drift_ns(time_ns)).sum();
+        let error = reading.monotonic_ns - origin_ns - time_ns - total_drift_ns;
+        assert!(error.abs() < TOLERANCE_NS, "{reading:?} is {error} ns off");
+        skewed_count += usize::from(skew_ns.abs() > TOLERANCE_NS);
     }
-    (wrong, looks.len() - wrong)
+    (skewed_count, readings.len() - skewed_count)
 }
 
 #[test]
-fn clocks_of_some_nodes_jump_or_drift_and_are_right_again() {
-    let Some(node) = python(TELLS_CLOCKS) else {
+fn clocks_jump_or_drift_and_then_recover() {
+    let Some(node) = python_node(CLOCK_REPORTING_NODE) else {
         return;
     };
-    let Some(outcome) = skewed(&node, "skew") else {
+    let Some(outcome) = run_with_skew(&node, "skew") else {
         return;
     };
     let journal = outcome.journal();
-    let (looks, faults) = (looks(&journal), faults(&outcome, &journal));
+    let (readings, faults) = (clock_readings(&journal), skew_faults(&outcome, &journal));
     let jumps = faults.iter().filter(|fault| fault.offset_ns != 0).count();
     let drifts = faults.len() - jumps;
     assert!(jumps > 1 && drifts > 1, "{jumps} jumps, {drifts} drifts");
-    let (wrong, right) = assert_shown(&looks, &faults);
-    assert!(wrong > 50 && right > 500, "{wrong} wrong, {right} right");
-    let last = faults.iter().map(|fault| fault.until_ns).max();
-    let afterwards = looks.iter().filter(|look| Some(look.time_ns) > last);
-    assert!(afterwards.count() > 10, "nobody looked after the last one");
-}
-
-#[test]
-fn a_node_that_is_killed_and_started_again_finds_the_same_wrong_clock() {
-    let Some(node) = python(TELLS_CLOCKS) else {
-        return;
-    };
-    let Some(outcome) = skewed(&node, "skew,kill") else {
-        return;
-    };
-    let journal = outcome.journal();
-    let (looks, faults) = (looks(&journal), faults(&outcome, &journal));
-    assert_shown(&looks, &faults);
-    let lives = |fault: &Skewed| {
-        let wrong = looks.iter().filter(|look| fault.concerns(look));
-        let mut lives: Vec<(&str, i64)> = wrong.map(|l| (&*l.node, l.pid)).collect();
-        lives.sort_unstable();
-        lives.dedup();
-        lives.len()
-    };
-    let across = faults
-        .iter()
-        .filter(|fault| lives(fault) > fault.nodes.len());
+    let (skewed_count, accurate_count) = assert_readings_match(&readings, &faults);
     assert!(
-        across.count() > 0,
-        "no node was started under a wrong clock"
+        skewed_count > 50 && accurate_count > 500,
+        "{skewed_count} wrong, {accurate_count} right"
+    );
+    let last = faults.iter().map(|fault| fault.end_ns).max();
+    let afterwards = readings
+        .iter()
+        .filter(|reading| Some(reading.time_ns) > last);
+    assert!(
+        afterwards.count() > 10,
+        "too few readings after the last fault"
     );
 }
 
 #[test]
-fn real_time_has_no_wrong_clocks() {
+fn skew_persists_across_node_restart() {
+    let Some(node) = python_node(CLOCK_REPORTING_NODE) else {
+        return;
+    };
+    let Some(outcome) = run_with_skew(&node, "skew,kill") else {
+        return;
+    };
+    let journal = outcome.journal();
+    let (readings, faults) = (clock_readings(&journal), skew_faults(&outcome, &journal));
+    assert_readings_match(&readings, &faults);
+    let count_processes = |fault: &SkewFault| {
+        let affected = readings.iter().filter(|reading| fault.affects(reading));
+        let mut processes: Vec<(&str, i64)> = affected.map(|l| (&*l.node, l.pid)).collect();
+        processes.sort_unstable();
+        processes.dedup();
+        processes.len()
+    };
+    let with_restart = faults
+        .iter()
+        .filter(|fault| count_processes(fault) > fault.nodes.len());
+    assert!(
+        with_restart.count() > 0,
+        "no node restarted during a skew fault"
+    );
+}
+
+#[test]
+fn rejects_skew_in_real_time() {
     let node = Program::reference("echo");
-    let run = echo(&node).with("--nemesis", "skew");
-    let outcome = run.with("--time", "real").done();
-    assert_eq!(outcome.exit, Some(2), "{outcome}");
+    let run = echo_run(&node).flag("--nemesis", "skew");
+    let outcome = run.flag("--time", "real").output();
+    assert_eq!(outcome.exit_code, Some(2), "{outcome}");
     let reason = "`--nemesis skew` requires virtual time, but this run would use real time: \
                   requested with --time real. Remove skew";
     assert!(outcome.stderr.contains(reason), "{outcome}");

@@ -1,6 +1,6 @@
-//! Runs in virtual time that are done again, verified and shrunk, by the command line.
+//! End-to-end tests of `replay`, `shrink` and `--verify`.
 //!
-//! Where this machine has no virtual time that repeats, each test says so and ends.
+//! Tests that need deterministic virtual time are skipped on machines that lack it.
 
 #[path = "../exact/skip.rs"]
 mod skip;
@@ -18,7 +18,7 @@ const BIN: &str = env!("CARGO_BIN_EXE_splitbrain");
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(BIN);
     command.args(args).current_dir(dir).env("NO_COLOR", "1");
-    command.output().expect("it runs")
+    command.output().expect("failed to run splitbrain")
 }
 
 fn stdout(output: &Output) -> String {
@@ -29,27 +29,28 @@ fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-fn json(path: &Path) -> Value {
+fn read_json(path: &Path) -> Value {
     let text = fs::read_to_string(path).expect("a file");
     serde_json::from_str(&text).expect("JSON")
 }
 
-/// A script that becomes a node of the zoo.
+/// Writes `node.sh`, a script that executes `splitbrain node` with the arguments in `node`.
 fn write_node(dir: &Path, node: &str) {
     let path = dir.join("node.sh");
-    fs::write(&path, format!("#!/bin/sh\nexec {BIN} node {node}\n")).expect("written");
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("executable");
+    fs::write(&path, format!("#!/bin/sh\nexec {BIN} node {node}\n")).expect("write failed");
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("chmod failed");
 }
 
-/// Says that this machine has no runs that repeat.
-fn not_repeated(verdict: &Value) {
-    skip::note(&format!("runs do not repeat: {}", verdict["level_why"]));
+/// Reports the test as skipped because runs are not deterministic on this machine.
+fn skip_nondeterministic(verdict: &Value) {
+    skip::report(&format!("runs do not repeat: {}", verdict["level_why"]));
 }
 
-/// Runs broadcast with this node and gives the directory; nothing when runs do not repeat here.
-fn recorded(node: &str, more: &[&str]) -> Option<tempfile::TempDir> {
-    if !vtime::EXISTS {
-        skip::note("this build has no virtual time");
+/// Records a broadcast run of `node` in the `run` subdirectory of a new temporary directory.
+/// Returns `None` if runs are not deterministic on this machine.
+fn record_run(node: &str, extra_args: &[&str]) -> Option<tempfile::TempDir> {
+    if !vtime::IS_SUPPORTED {
+        skip::report("this build has no virtual time");
         return None;
     }
     let dir = tempfile::tempdir().expect("a directory");
@@ -58,11 +59,11 @@ fn recorded(node: &str, more: &[&str]) -> Option<tempfile::TempDir> {
                     --time-limit 5 --recovery 1 --seed 7"
         .split_whitespace()
         .collect::<Vec<_>>();
-    args.extend(more);
+    args.extend(extra_args);
     let output = splitbrain(dir.path(), &args);
-    let verdict = json(&dir.path().join("run/verdict.json"));
+    let verdict = read_json(&dir.path().join("run/verdict.json"));
     if verdict["level"] != "exact" {
-        not_repeated(&verdict);
+        skip_nondeterministic(&verdict);
         return None;
     }
     assert_eq!(
@@ -75,16 +76,16 @@ fn recorded(node: &str, more: &[&str]) -> Option<tempfile::TempDir> {
 }
 
 #[test]
-fn a_seed_is_printed_as_it_was_given_but_stored_in_hexadecimal() {
+fn seed_is_printed_as_given_and_stored_as_hex() {
     for seed in ["42", "0x2a"] {
         let dir = tempfile::tempdir().expect("a directory");
         write_node(dir.path(), "echo");
         let args = "test -q -w echo --bin ./node.sh --time real --time-limit 0.2 --seed";
         let args: Vec<_> = args.split(' ').chain([seed]).collect();
         let output = splitbrain(dir.path(), &args);
-        let verdict = json(&dir.path().join("runs/latest/verdict.json"));
+        let verdict = read_json(&dir.path().join("runs/latest/verdict.json"));
         assert_eq!(verdict["seed"], "0x2a", "{}", stderr(&output));
-        let plan = json(&dir.path().join("runs/latest/plan.json"));
+        let plan = read_json(&dir.path().join("runs/latest/plan.json"));
         assert_eq!(plan["seed"], "0x2a");
         for (field, prefix) in [("replay", "--seed "), ("run_dir", "-")] {
             let text = verdict[field].as_str().expect("a string");
@@ -94,8 +95,8 @@ fn a_seed_is_printed_as_it_was_given_but_stored_in_hexadecimal() {
 }
 
 #[test]
-fn a_replay_is_the_same_and_leaves_nothing_behind() {
-    let Some(dir) = recorded("broadcast", &["--nemesis", "partition,kill"]) else {
+fn replay_is_identical_and_leaves_no_files() {
+    let Some(dir) = record_run("broadcast", &["--nemesis", "partition,kill"]) else {
         return;
     };
     for run in ["run", "run/verdict.json"] {
@@ -110,15 +111,15 @@ fn a_replay_is_the_same_and_leaves_nothing_behind() {
         .collect();
     names.sort();
     assert_eq!(names, ["node.sh", "run"]);
-    // Also from elsewhere: the program is found where it was.
+    // A replay from another working directory must still find the program.
     let run = dir.path().join("run");
     let output = splitbrain(Path::new("/"), &["replay", &run.to_string_lossy()]);
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
 }
 
 #[test]
-fn a_changed_program_is_named_with_the_first_difference() {
-    let Some(dir) = recorded("broadcast", &[]) else {
+fn replay_reports_changed_program_and_first_difference() {
+    let Some(dir) = record_run("broadcast", &[]) else {
         return;
     };
     write_node(dir.path(), "broadcast --bug keeps-msg-id");
@@ -138,11 +139,11 @@ fn a_changed_program_is_named_with_the_first_difference() {
 }
 
 #[test]
-fn a_run_that_is_verified_says_so() {
-    let Some(dir) = recorded("broadcast", &["--verify", "--explore"]) else {
+fn verify_adds_passing_replay_check() {
+    let Some(dir) = record_run("broadcast", &["--verify", "--explore"]) else {
         return;
     };
-    let verdict = json(&dir.path().join("run/verdict.json"));
+    let verdict = read_json(&dir.path().join("run/verdict.json"));
     let checks = verdict["checks"].as_array().expect("checks");
     let replay = checks
         .iter()
@@ -150,14 +151,14 @@ fn a_run_that_is_verified_says_so() {
         .expect("a check");
     assert_eq!(replay["verdict"], "valid", "{replay}");
     assert!(!dir.path().join("run~").exists());
-    // What was added by the second run is no difference.
+    // The check that `--verify` added must not count as a difference in the replay.
     let output = splitbrain(dir.path(), &["replay", "run"]);
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
 }
 
 #[test]
-fn a_run_that_was_killed_is_compared_as_far_as_it_came() {
-    let Some(dir) = recorded("broadcast", &[]) else {
+fn truncated_recording_is_compared_up_to_its_end() {
+    let Some(dir) = record_run("broadcast", &[]) else {
         return;
     };
     fs::remove_file(dir.path().join("run/verdict.json")).expect("removed");
@@ -174,31 +175,31 @@ fn a_run_that_was_killed_is_compared_as_far_as_it_came() {
 }
 
 #[test]
-fn a_program_that_remembers_its_last_run_is_found_out() {
+fn verify_detects_state_kept_between_runs() {
     let dir = tempfile::tempdir().expect("a directory");
     let memory = dir.path().join("memory");
     write_node(dir.path(), "broadcast");
     let script = dir.path().join("node.sh");
     let text = fs::read_to_string(&script).expect("a script");
     let memory = memory.display();
-    let remembers = format!(
+    let stateful_script = format!(
         "#!/bin/sh\nif [ -e {memory} ]; then sleep 0.5; fi; echo > {memory}\n{}",
         text.trim_start_matches("#!/bin/sh\n")
     );
-    fs::write(&script, remembers).expect("written");
+    fs::write(&script, stateful_script).expect("written");
     let args = "test -q -w broadcast --bin ./node.sh --out run --node-count 1 --time-limit 2 \
                 --rate 10 --seed 7 --verify --sandbox off";
     splitbrain(dir.path(), &args.split_whitespace().collect::<Vec<_>>());
-    let verdict = json(&dir.path().join("run/verdict.json"));
+    let verdict = read_json(&dir.path().join("run/verdict.json"));
     if verdict["time_mode"] == "real" {
-        return not_repeated(&verdict);
+        return skip_nondeterministic(&verdict);
     }
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
     assert_eq!(
         (&verdict["level"], &verdict["replayable"]),
         (&Value::from("virtual"), &Value::from(false))
     );
-    let summary = verdict["summary"].as_str().expect("a sentence");
+    let summary = verdict["summary"].as_str().expect("a summary");
     assert!(
         summary.starts_with("A second run of the same plan diverged: journal line "),
         "{summary}"
@@ -207,23 +208,23 @@ fn a_program_that_remembers_its_last_run_is_found_out() {
 }
 
 #[test]
-fn another_order_of_threads_is_another_seed_away() {
-    let hash = |dir: &Path| json(&dir.join("run/verdict.json"))["journal_hash"].clone();
-    let Some(fair) = recorded("broadcast", &[]) else {
+fn explore_seed_is_recorded_and_deterministic() {
+    let hash = |dir: &Path| read_json(&dir.join("run/verdict.json"))["journal_hash"].clone();
+    let Some(fair) = record_run("broadcast", &[]) else {
         return;
     };
-    let plan = json(&fair.path().join("run/plan.json"));
+    let plan = read_json(&fair.path().join("run/plan.json"));
     assert_eq!(plan["options"]["explore"], Value::Null);
-    let explored = recorded("broadcast", &["--explore", "3"]).expect("it repeats as well");
-    let plan = json(&explored.path().join("run/plan.json"));
+    let explored = record_run("broadcast", &["--explore", "3"]).expect("runs are deterministic");
+    let plan = read_json(&explored.path().join("run/plan.json"));
     assert_eq!(plan["options"]["explore"], 3);
-    let again = recorded("broadcast", &["--explore", "3"]).expect("it repeats as well");
-    assert_eq!(hash(explored.path()), hash(again.path()));
+    let rerun = record_run("broadcast", &["--explore", "3"]).expect("runs are deterministic");
+    assert_eq!(hash(explored.path()), hash(rerun.path()));
 }
 
 #[test]
-fn a_lost_element_is_shrunk_to_one_operation_and_replays() {
-    let Some(dir) = recorded("broadcast --bug no-gossip", &["--nemesis", "kill,loss"]) else {
+fn lost_element_shrinks_to_one_operation_and_replays() {
+    let Some(dir) = record_run("broadcast --bug no-gossip", &["--nemesis", "kill,loss"]) else {
         return;
     };
     let output = splitbrain(dir.path(), &["shrink", "run"]);
@@ -240,9 +241,9 @@ fn a_lost_element_is_shrunk_to_one_operation_and_replays() {
             .contains(" to (1 operation, no faults, 2 nodes, "),
         "{text}"
     );
-    let tried = json(&dir.path().join("run-shrunk/shrink.json"));
-    assert_eq!(tried["to"]["operations"], 1);
-    assert_eq!(tried["replay"], "splitbrain replay run-shrunk");
+    let shrink_report = read_json(&dir.path().join("run-shrunk/shrink.json"));
+    assert_eq!(shrink_report["to"]["operations"], 1);
+    assert_eq!(shrink_report["replay"], "splitbrain replay run-shrunk");
     assert!(!dir.path().join("run-shrunk~").exists());
     let output = splitbrain(dir.path(), &["replay", "run-shrunk"]);
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
@@ -255,8 +256,8 @@ fn a_lost_element_is_shrunk_to_one_operation_and_replays() {
 }
 
 #[test]
-fn what_cannot_be_shrunk_or_replayed_is_refused() {
-    let Some(dir) = recorded("broadcast", &[]) else {
+fn shrink_and_replay_reject_invalid_input() {
+    let Some(dir) = record_run("broadcast", &[]) else {
         return;
     };
     let output = splitbrain(dir.path(), &["shrink", "run"]);
@@ -271,24 +272,24 @@ fn what_cannot_be_shrunk_or_replayed_is_refused() {
     assert_eq!(output.status.code(), Some(66));
     let output = splitbrain(dir.path(), &["replay", "node.sh"]);
     assert_eq!(output.status.code(), Some(66));
-    let damage = |file: &str, content: &[u8], told: &str| {
+    let assert_corruption_rejected = |file: &str, content: &[u8], expected_error: &str| {
         fs::write(dir.path().join("run").join(file), content).expect("written");
         let output = splitbrain(dir.path(), &["replay", "run"]);
         let error = stderr(&output);
         assert_eq!(output.status.code(), Some(65), "{error}");
-        assert!(error.contains(told), "{error}");
+        assert!(error.contains(expected_error), "{error}");
     };
     let journal = fs::read(dir.path().join("run/journal.jsonl.zst")).expect("a journal");
     let half = &journal[..journal.len() / 2];
-    damage("journal.jsonl.zst", half, "was modified or truncated after");
-    damage(
+    assert_corruption_rejected("journal.jsonl.zst", half, "was modified or truncated after");
+    assert_corruption_rejected(
         "journal.jsonl.zst",
         b"no journal",
         "was modified or truncated after",
     );
-    let mut plan = json(&dir.path().join("run/plan.json"));
+    let mut plan = read_json(&dir.path().join("run/plan.json"));
     plan["options"]["node_count"] = Value::from(1_000_000_000);
-    let told = "--node-count must be from 1 to 1000, not 1000000000";
-    damage("plan.json", plan.to_string().as_bytes(), told);
-    damage("plan.json", b"{}", "cannot parse the plan");
+    let expected_error = "--node-count must be from 1 to 1000, not 1000000000";
+    assert_corruption_rejected("plan.json", plan.to_string().as_bytes(), expected_error);
+    assert_corruption_rejected("plan.json", b"{}", "cannot parse the plan");
 }

@@ -1,9 +1,10 @@
-//! `test --stop-on-violation`: a run ends when a violation is certain, and repeats.
+//! Tests `--stop-on-violation`, which stops a run deterministically as soon as a violation is
+//! certain.
 
-use super::{json, splitbrain, stderr, stdout, write_node};
+use super::{read_json, splitbrain, stderr, stdout, write_node};
 use serde_json::Value;
 
-/// A run of unique-ids with this node, and its verdict.
+/// Runs the `unique-ids` workload with `node`, and returns the directory and the verdict.
 fn run(node: &str, time: &str, time_limit: &str) -> (tempfile::TempDir, Value) {
     let dir = tempfile::tempdir().expect("a directory");
     write_node(dir.path(), node);
@@ -17,15 +18,15 @@ fn run(node: &str, time: &str, time_limit: &str) -> (tempfile::TempDir, Value) {
         "{}",
         stderr(&output)
     );
-    let verdict = json(&dir.path().join("run/verdict.json"));
+    let verdict = read_json(&dir.path().join("run/verdict.json"));
     (dir, verdict)
 }
 
-/// That it ended at its first violation, long before its time.
-fn is_stopped(verdict: &Value, limit: &str) {
-    let summary = verdict["summary"].as_str().expect("a sentence");
-    let told = summary.split_once(" (stopped at the first violation, after ");
-    let (_, rest) = told.unwrap_or_else(|| panic!("{summary}"));
+/// Asserts that the run stopped at its first violation, well before the time limit.
+fn assert_stopped_early(verdict: &Value, limit: &str) {
+    let summary = verdict["summary"].as_str().expect("a summary");
+    let parts = summary.split_once(" (stopped at the first violation, after ");
+    let (_, rest) = parts.unwrap_or_else(|| panic!("{summary}"));
     let after = rest.strip_suffix(&format!(" of {limit} s)"));
     let after: f64 = after.and_then(|after| after.parse().ok()).expect("seconds");
     assert!(after < 30.0, "{summary}");
@@ -34,28 +35,28 @@ fn is_stopped(verdict: &Value, limit: &str) {
 }
 
 #[test]
-fn a_run_ends_at_its_first_violation_and_repeats() {
-    let [(first, verdict), (_, again)] =
+fn stops_at_first_violation_deterministically() {
+    let [(first, verdict), (_, rerun)] =
         [0, 1].map(|_| run("unique-ids --bug no-node", "auto", "600"));
-    is_stopped(&verdict, "600");
-    is_stopped(&again, "600");
+    assert_stopped_early(&verdict, "600");
+    assert_stopped_early(&rerun, "600");
     if verdict["level"] != "exact" {
-        return super::not_repeated(&verdict);
+        return super::skip_nondeterministic(&verdict);
     }
-    assert_eq!(verdict["journal_hash"], again["journal_hash"]);
+    assert_eq!(verdict["journal_hash"], rerun["journal_hash"]);
     assert_eq!(verdict["replay"], "splitbrain replay run");
     let replayed = splitbrain(first.path(), &["replay", "run"]);
     assert_eq!(replayed.status.code(), Some(0), "{}", stdout(&replayed));
 }
 
 #[test]
-fn a_run_in_real_time_ends_at_its_first_violation() {
+fn stops_at_first_violation_in_real_time() {
     let (_, verdict) = run("unique-ids --bug no-node", "real", "600");
-    is_stopped(&verdict, "600");
+    assert_stopped_early(&verdict, "600");
 }
 
 #[test]
-fn a_right_node_runs_to_the_end() {
+fn correct_node_runs_to_completion() {
     let (_, verdict) = run("unique-ids", "auto", "2");
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(!verdict["summary"].to_string().contains("stopped"));

@@ -1,62 +1,63 @@
-//! One program, how it is run, and what is expected of the run.
+//! Test cases: a program, the flags to run it with, and the expected result.
 
-/// A run of `test`: one-second runs of three nodes unless it says otherwise.
-pub(crate) struct Case {
-    /// The program below this directory.
+/// One invocation of `splitbrain test`. Defaults to a short run on three nodes.
+pub(crate) struct TestCase {
+    /// The program's path, relative to `tests/students`.
     pub(crate) program: &'static str,
     pub(crate) workload: &'static str,
-    /// Flags that differ from the usual ones.
+    /// Flags that override the defaults.
     pub(crate) flags: Vec<(&'static str, &'static str)>,
-    /// The mistake that is to be named; none for a right program.
-    pub(crate) mistake: Option<Mistake>,
+    /// The anomaly that must be reported, or `None` for a correct program.
+    pub(crate) expected_anomaly: Option<ExpectedAnomaly>,
 }
 
-/// The anomaly that names a mistake.
-pub(crate) struct Mistake {
+/// The anomaly that a buggy program must trigger.
+pub(crate) struct ExpectedAnomaly {
     pub(crate) check: &'static str,
     pub(crate) anomaly: &'static str,
-    /// What its sentence has.
-    pub(crate) says: &'static str,
+    /// A substring that the anomaly's summary must contain.
+    pub(crate) summary_part: &'static str,
 }
 
-/// A right program.
-pub(crate) fn right(workload: &'static str, program: &'static str) -> Case {
-    Case {
+/// Creates a case for a program that must pass.
+pub(crate) fn passing_case(workload: &'static str, program: &'static str) -> TestCase {
+    TestCase {
         program,
         workload,
         flags: Vec::new(),
-        mistake: None,
+        expected_anomaly: None,
     }
 }
 
-/// A wrong program: `check/anomaly` and a part of the sentence.
-pub(crate) fn wrong(
+/// Creates a case for a program that must fail with `anomaly`, given as `check/anomaly`. The
+/// anomaly's summary must contain `summary_part`.
+pub(crate) fn failing_case(
     workload: &'static str,
     program: &'static str,
     anomaly: &'static str,
-    says: &'static str,
-) -> Case {
+    summary_part: &'static str,
+) -> TestCase {
     let (check, anomaly) = anomaly.split_once('/').expect("check/anomaly");
-    let mistake = Mistake {
+    let expected = ExpectedAnomaly {
         check,
         anomaly,
-        says,
+        summary_part,
     };
-    Case {
-        mistake: Some(mistake),
-        ..right(workload, program)
+    TestCase {
+        expected_anomaly: Some(expected),
+        ..passing_case(workload, program)
     }
 }
 
-impl Case {
-    /// With a flag of `test`.
-    pub(crate) fn with(mut self, flag: &'static str, value: &'static str) -> Self {
+impl TestCase {
+    /// Adds a flag for `splitbrain test`.
+    pub(crate) fn flag(mut self, flag: &'static str, value: &'static str) -> Self {
         self.flags.push((flag, value));
         self
     }
 
-    /// With one node only.
-    pub(crate) fn alone(self) -> Self {
-        self.with("--node-count", "1")
+    /// Restricts the run to one node.
+    pub(crate) fn single_node(self) -> Self {
+        self.flag("--node-count", "1")
     }
 }

@@ -1,65 +1,68 @@
-//! In how many lines each mistake is explained: what stands above the messages or the stderr that
-//! are quoted as evidence. Students read it at midnight.
+//! Checks that failure reports are short. Counts the lines that precede the evidence (the quoted
+//! messages or stderr).
 
 use std::sync::Mutex;
 
 use results::VerdictDocument;
 use results::render::{Style, run_report};
 
-use super::case::Case;
-use super::run::{for_each, judged};
+use super::case::TestCase;
+use super::run::{assert_all_parallel, run_case};
 
 /// Upper limit for the median length of an explanation, in lines.
-const MEDIAN: usize = 15;
+const MAX_MEDIAN_LINES: usize = 15;
 
 struct Row {
     lines: usize,
     program: &'static str,
-    sentence: String,
+    summary: String,
 }
 
-/// Runs wrong programs, of which the mistake must be named, and prints the table of how; it is
-/// shown by `--nocapture`.
-#[expect(clippy::print_stdout, reason = "the table is there to be read")]
-pub(crate) fn explain_each(cases: &[Case]) {
+/// Runs buggy programs, asserts that each reports its expected anomaly, and checks the median
+/// length of the explanations. Prints a table of the lengths, which `--nocapture` shows.
+#[expect(clippy::print_stdout, reason = "prints a table for developers")]
+pub(crate) fn assert_concise_reports(cases: &[TestCase]) {
     let rows = Mutex::new(Vec::new());
-    for_each(cases, |case| {
-        let document = judged(case)?;
+    assert_all_parallel(cases, |case| {
+        let document = run_case(case)?;
         let run: VerdictDocument = serde_json::from_value(document).map_err(|e| e.to_string())?;
         let row = Row {
-            lines: before_the_evidence(&run_report(&run, Style::default())),
+            lines: count_lines_before_evidence(&run_report(&run, Style::default())),
             program: case.program,
-            sentence: run.summary,
+            summary: run.summary,
         };
-        rows.lock().expect("no panic").push(row);
+        rows.lock().expect("no worker panicked").push(row);
         Ok(())
     });
-    let mut rows = rows.into_inner().expect("no panic");
+    let mut rows = rows.into_inner().expect("no worker panicked");
     rows.sort_by_key(|row| (row.lines, row.program));
     for Row {
         lines,
         program,
-        sentence,
+        summary: sentence,
     } in &rows
     {
         println!("{lines:3}  {program}\n     {sentence}");
     }
-    // Without Python there are none.
+    // There are no rows if Python is not installed.
     let median = rows.get(rows.len() / 2).map_or(0, |row| row.lines);
-    assert!(median <= MEDIAN, "half of the mistakes take {median} lines");
+    assert!(
+        median <= MAX_MEDIAN_LINES,
+        "the median explanation has {median} lines"
+    );
 }
 
-/// How many lines there are above the evidence, or above the table of checks where the sentence
-/// itself quotes what is wrong.
-fn before_the_evidence(report: &str) -> usize {
-    let is_messages =
+/// Returns the number of lines before the evidence. If the report has no separate evidence, counts
+/// up to the table of checks.
+fn count_lines_before_evidence(report: &str) -> usize {
+    let is_message_table_header =
         |line: &str| line.trim_start().starts_with("op ") && line.contains("from → to");
-    // The table of messages has a head and a rule.
-    let begins = |(n, line): (usize, &str)| match line {
-        line if is_messages(line) => Some(n + 2),
+    // The message table starts with a header line and a separator line.
+    let evidence_start = |(n, line): (usize, &str)| match line {
+        line if is_message_table_header(line) => Some(n + 2),
         line if line.contains("Last lines of stderr") => Some(n + 1),
         line => line.starts_with("check ").then_some(n),
     };
-    let first = report.lines().enumerate().find_map(begins);
+    let first = report.lines().enumerate().find_map(evidence_start);
     first.unwrap_or_else(|| report.lines().count())
 }

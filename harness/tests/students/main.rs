@@ -1,5 +1,5 @@
-//! Programs written from nothing but the tasks' text, right ones and wrong ones with the mistakes
-//! that are usual: right ones pass, and of wrong ones the mistake is named.
+//! Tests student-style programs written only from the task descriptions. Correct programs must
+//! pass, and each common bug must be reported as the expected anomaly.
 
 mod case;
 mod explained;

@@ -1,62 +1,74 @@
-//! Right programs pass, alone, in clusters and under faults, and get all points.
+//! Checks that correct programs pass on one node and in a cluster under faults, and that they earn
+//! full points.
 
-use super::case::{Case, right};
-use super::run::{for_each, grade, judge};
+use super::case::{TestCase, passing_case};
+use super::run::{assert_all_parallel, check_case, grade};
 
-const LOSSY: [(&str, &str); 4] = [
+const FAULT_FLAGS: [(&str, &str); 4] = [
     ("--nemesis", "partition,loss,duplicate,reorder,delay,pause"),
     ("--nemesis-interval", "0.5"),
     ("--time-limit", "3"),
     ("--recovery", "10"),
 ];
 
-fn all() -> Vec<Case> {
+fn correct_cases() -> Vec<TestCase> {
     vec![
-        right("lww-kv", "lww-kv/right_minimal.py"),
-        right("lww-kv", "lww-kv/right_minimal.py").with("--", "seconds"),
-        right("lww-kv", "lww-kv/right_gossip.py"),
-        right("lww-kv", "lww-kv/right_node_id_ties.py"),
-        right("vector-kv", "vector-kv/right_minimal.py"),
-        right("vector-kv", "vector-kv/right_gossip.py"),
-        right("g-counter", "counter/right_gossip.py"),
-        right("g-counter", "counter/right_durable.py"),
-        right("anti-entropy", "anti-entropy/right_minimal.py"),
-        right("anti-entropy", "anti-entropy/right_gossip.py"),
+        passing_case("lww-kv", "lww-kv/right_minimal.py"),
+        passing_case("lww-kv", "lww-kv/right_minimal.py").flag("--", "seconds"),
+        passing_case("lww-kv", "lww-kv/right_gossip.py"),
+        passing_case("lww-kv", "lww-kv/right_node_id_ties.py"),
+        passing_case("vector-kv", "vector-kv/right_minimal.py"),
+        passing_case("vector-kv", "vector-kv/right_gossip.py"),
+        passing_case("g-counter", "counter/right_gossip.py"),
+        passing_case("g-counter", "counter/right_durable.py"),
+        passing_case("anti-entropy", "anti-entropy/right_minimal.py"),
+        passing_case("anti-entropy", "anti-entropy/right_gossip.py"),
     ]
 }
 
 #[test]
-fn right_programs_pass_alone() {
-    let mut cases: Vec<Case> = all().into_iter().map(Case::alone).collect();
+fn correct_programs_pass_on_single_node() {
+    let mut cases: Vec<TestCase> = correct_cases()
+        .into_iter()
+        .map(TestCase::single_node)
+        .collect();
     let naive = [
         "counter/wrong_naive.py",
         "general/right_naive_alone.py",
         "general/right_answers_twice.py",
     ];
-    cases.extend(naive.map(|program| right("g-counter", program).alone()));
+    cases.extend(naive.map(|program| passing_case("g-counter", program).single_node()));
     let spellings = "general/right_other_spellings.py";
-    cases.push(right("broadcast", spellings).alone());
-    cases.push(right("g-counter", spellings).alone().with("--", "counter"));
-    for_each(&cases, judge);
-}
-
-#[test]
-fn right_programs_pass_under_faults() {
-    let lossy = |case: Case| LOSSY.iter().fold(case, |case, (f, v)| case.with(f, v));
-    let mut cases: Vec<Case> = all().into_iter().map(lossy).collect();
+    cases.push(passing_case("broadcast", spellings).single_node());
     cases.push(
-        right("g-counter", "counter/right_durable.py")
-            .with("--nemesis", "kill,partition")
-            .with("--nemesis-interval", "1")
-            .with("--time-limit", "4")
-            .with("--recovery", "10"),
+        passing_case("g-counter", spellings)
+            .single_node()
+            .flag("--", "counter"),
     );
-    for_each(&cases, judge);
+    assert_all_parallel(&cases, check_case);
 }
 
 #[test]
-fn grading_gives_all_points_to_a_right_program_and_not_to_a_wrong_one() {
-    // With each wrong program the first item that it fails.
+fn correct_programs_pass_under_faults() {
+    let with_faults = |case: TestCase| {
+        FAULT_FLAGS
+            .iter()
+            .fold(case, |case, (f, v)| case.flag(f, v))
+    };
+    let mut cases: Vec<TestCase> = correct_cases().into_iter().map(with_faults).collect();
+    cases.push(
+        passing_case("g-counter", "counter/right_durable.py")
+            .flag("--nemesis", "kill,partition")
+            .flag("--nemesis-interval", "1")
+            .flag("--time-limit", "4")
+            .flag("--recovery", "10"),
+    );
+    assert_all_parallel(&cases, check_case);
+}
+
+#[test]
+fn only_correct_programs_earn_full_points() {
+    // Each row is (suite, correct program, buggy program, first item that the buggy program fails).
     let rows = [
         (
             "lww-kv",
@@ -73,10 +85,10 @@ fn grading_gives_all_points_to_a_right_program_and_not_to_a_wrong_one() {
             "cluster",
         ),
     ];
-    let rights = rows.map(|(suite, right, _, _)| (suite, right, None));
-    let wrongs = rows.map(|(suite, _, wrong, item)| (suite, wrong, Some(item)));
-    let all = [rights, wrongs].concat();
-    for_each(&all, |(suite, program, failing)| {
+    let correct_rows = rows.map(|(suite, program, _, _)| (suite, program, None));
+    let buggy_rows = rows.map(|(suite, _, program, item)| (suite, program, Some(item)));
+    let all = [correct_rows, buggy_rows].concat();
+    assert_all_parallel(&all, |(suite, program, failing)| {
         let (exit, document) = grade(suite, &format!("{suite}/{program}.py"));
         let items = document["items"].as_array().into_iter().flatten();
         let first = items

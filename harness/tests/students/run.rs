@@ -1,4 +1,5 @@
-//! Runs of the built binary, several at a time: they mostly wait.
+//! Runs test cases with the `splitbrain` binary. Several run in parallel, because they spend most
+//! of their time waiting.
 
 use std::fs;
 use std::io::Write;
@@ -8,13 +9,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::Value;
 
-use super::case::{Case, Mistake};
+use super::case::{ExpectedAnomaly, TestCase};
 
 const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
-const AT_ONCE: usize = 4;
+const WORKER_COUNT: usize = 4;
 
-/// The usual flags; those of a case come instead of them.
-const FLAGS: [(&str, &str); 7] = [
+/// The default flags, which a case can override.
+const DEFAULT_FLAGS: [(&str, &str); 7] = [
     ("--node-count", "3"),
     ("--concurrency", "2n"),
     ("--rate", "60"),
@@ -24,83 +25,91 @@ const FLAGS: [(&str, &str); 7] = [
     ("--seed", "7"),
 ];
 
-/// Does something with each item, several at a time, and fails with all that went wrong.
-pub(crate) fn for_each<T: Sync>(items: &[T], check: impl Fn(&T) -> Result<(), String> + Sync) {
-    if !python_is_there() {
+/// Runs `check` on all items in parallel, then panics with every error. Skips the test if Python is
+/// not installed.
+pub(crate) fn assert_all_parallel<T: Sync>(
+    items: &[T],
+    check: impl Fn(&T) -> Result<(), String> + Sync,
+) {
+    if !require_python() {
         return;
     }
     let next = AtomicUsize::new(0);
     let work = || {
-        let mut wrong = Vec::new();
+        let mut errors = Vec::new();
         while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
-            wrong.extend(check(item).err());
+            errors.extend(check(item).err());
         }
-        wrong
+        errors
     };
-    let wrong: Vec<String> = std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..AT_ONCE).map(|_| scope.spawn(work)).collect();
+    let errors: Vec<String> = std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..WORKER_COUNT).map(|_| scope.spawn(work)).collect();
         let done = workers.into_iter().map(|w| w.join().expect("a worker"));
         done.flatten().collect()
     });
-    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+    assert!(errors.is_empty(), "{}", errors.join("\n\n"));
 }
 
-/// Runs a case and compares what came out.
-pub(crate) fn judge(case: &Case) -> Result<(), String> {
-    judged(case).map(|_| ())
+/// Runs a case and returns an error if the result is not the expected one.
+pub(crate) fn check_case(case: &TestCase) -> Result<(), String> {
+    run_case(case).map(|_| ())
 }
 
-/// The same; gives the document.
-pub(crate) fn judged(case: &Case) -> Result<Value, String> {
-    let mut flags = FLAGS.to_vec();
+/// Like `check_case`, but returns the verdict document on success.
+pub(crate) fn run_case(case: &TestCase) -> Result<Value, String> {
+    let mut flags = DEFAULT_FLAGS.to_vec();
     flags.retain(|(flag, _)| case.flags.iter().all(|(own, _)| own != flag));
     flags.extend(&case.flags);
     let flags: Vec<&str> = flags.iter().flat_map(|(f, v)| [*f, *v]).collect();
     let output = splitbrain(&["test", "-w", case.workload], case.program, &flags);
     let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let problem = match &case.mistake {
-        None => passed(&output, &document),
-        Some(mistake) => named(mistake, &output, &document),
+    let result = match &case.expected_anomaly {
+        None => check_passed(&output, &document),
+        Some(expected) => check_anomaly_reported(expected, &output, &document),
     };
-    match problem {
+    match result {
         Ok(()) => Ok(document),
-        Err(what) => Err(format!("{}: {what}\n{document:#}", case.program)),
+        Err(message) => Err(format!("{}: {message}\n{document:#}", case.program)),
     }
 }
 
-fn passed(output: &Output, document: &Value) -> Result<(), String> {
-    let right = output.status.code() == Some(0) && document["verdict"] == "valid";
-    right.then_some(()).ok_or_else(|| {
+fn check_passed(output: &Output, document: &Value) -> Result<(), String> {
+    let is_valid = output.status.code() == Some(0) && document["verdict"] == "valid";
+    is_valid.then_some(()).ok_or_else(|| {
         let stderr = String::from_utf8_lossy(&output.stderr);
         format!("a right program failed: {stderr}")
     })
 }
 
-fn named(mistake: &Mistake, output: &Output, document: &Value) -> Result<(), String> {
+fn check_anomaly_reported(
+    expected: &ExpectedAnomaly,
+    output: &Output,
+    document: &Value,
+) -> Result<(), String> {
     if output.status.code() != Some(1) {
         let stderr = String::from_utf8_lossy(&output.stderr);
         return Err(format!("a wrong program, {}: {stderr}", output.status));
     }
     let checks = document["checks"].as_array().into_iter().flatten();
     let anomalies = checks
-        .filter(|check| check["name"] == mistake.check)
+        .filter(|check| check["name"] == expected.check)
         .flat_map(|check| check["anomalies"].as_array().into_iter().flatten())
-        .filter(|anomaly| anomaly["type"] == mistake.anomaly);
-    let mut sentences = anomalies.filter_map(|anomaly| anomaly["summary"].as_str());
-    sentences
-        .any(|sentence| sentence.contains(mistake.says))
+        .filter(|anomaly| anomaly["type"] == expected.anomaly);
+    let mut summaries = anomalies.filter_map(|anomaly| anomaly["summary"].as_str());
+    summaries
+        .any(|summary| summary.contains(expected.summary_part))
         .then_some(())
         .ok_or_else(|| {
-            let Mistake {
+            let ExpectedAnomaly {
                 check,
                 anomaly,
-                says,
-            } = mistake;
+                summary_part: says,
+            } = expected;
             format!("no {anomaly} of {check} says `{says}`")
         })
 }
 
-/// Grades a program; the document.
+/// Runs `splitbrain grade` on a program, and returns the exit code and the JSON result.
 pub(crate) fn grade(suite: &str, program: &str) -> (Option<i32>, Value) {
     let output = splitbrain(&["grade", suite], program, &["--seed", "7"]);
     let document = serde_json::from_slice(&output.stdout).unwrap_or_default();
@@ -111,34 +120,34 @@ fn splitbrain(command: &[&str], program: &str, flags: &[&str]) -> Output {
     let dir = tempfile::tempdir().expect("a directory");
     Command::new(BINARY)
         .current_dir(dir.path())
-        // It would flush for those who forget to.
+        // Unbuffered output would hide a node's missing flush.
         .env_remove("PYTHONUNBUFFERED")
         .args(command)
         .args(["--quiet", "--format", "json", "--bin"])
-        .arg(programs().join(program))
+        .arg(programs_dir().join(program))
         .args(flags)
         .output()
-        .expect("the binary runs")
+        .expect("failed to run splitbrain")
 }
 
-fn programs() -> PathBuf {
+fn programs_dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/students")
 }
 
-/// Whether there is Python; if not, says which test did not run, also in the file that
-/// `make test` shows at its end.
-#[expect(clippy::print_stderr, reason = "for those who run this test alone")]
-fn python_is_there() -> bool {
-    let there = Command::new("python3").arg("--version").output().is_ok();
-    if !there {
+/// Returns whether Python is installed. If it is not, logs the test as skipped, both to stderr and
+/// to the file that `make test` prints at the end.
+#[expect(clippy::print_stderr, reason = "shown when the test is run directly")]
+fn require_python() -> bool {
+    let is_installed = Command::new("python3").arg("--version").output().is_ok();
+    if !is_installed {
         let test = std::thread::current();
         let name = test.name().unwrap_or("a test");
         let line = format!("SKIPPED: {name}: python3 is not installed");
         eprintln!("{line}");
         if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
             let file = fs::OpenOptions::new().create(true).append(true).open(path);
-            writeln!(file.expect("the list of skipped tests"), "{line}").expect("written");
+            writeln!(file.expect("failed to open the skip list"), "{line}").expect("write failed");
         }
     }
-    there
+    is_installed
 }

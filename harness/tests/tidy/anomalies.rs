@@ -1,49 +1,54 @@
-//! What checks can find is explained.
+//! Checks that every anomaly kind in the source code is documented.
 
 use std::collections::BTreeSet;
 
 use workloads::anomaly;
 use workloads::problem::Problem;
 
-use super::sources::sources;
+use super::sources::rust_sources;
 
-/// Where the name of a kind follows in quotes: anomalies and violations that are made.
-const MADE: [&str; 2] = ["Anomaly::new(", " kind: "];
-/// Where all kinds of a check stand, each with its name.
-const KINDS: [&str; 3] = [
+/// Source fragments that precede the quoted kind wherever an anomaly or a violation is constructed.
+const CONSTRUCTOR_PREFIXES: [&str; 2] = ["Anomaly::new(", " kind: "];
+/// Files that map anomaly kinds to their names in `match` arms.
+const KIND_TABLE_FILES: [&str; 3] = [
     "checker/src/judge/transactions/kinds.rs",
     "checker/src/rules/mod.rs",
     "checker/src/levels/witness.rs",
 ];
 
-/// The names in quotes that follow a mark.
-fn names<'a>(text: &'a str, mark: &str) -> impl Iterator<Item = &'a str> {
-    let after = text.split(mark).skip(1);
+/// Returns the string literals in `text` that directly follow `prefix`.
+fn literals_after<'a>(text: &'a str, prefix: &str) -> impl Iterator<Item = &'a str> {
+    let after = text.split(prefix).skip(1);
     let quoted = after.filter_map(|rest| rest.trim_start().strip_prefix('"'));
     quoted.filter_map(|rest| rest.split_once('"').map(|(name, _)| name))
 }
 
 #[test]
-fn every_kind_that_is_found_is_explained() {
+fn every_anomaly_kind_is_documented() {
     let problems = Problem::ALL.iter().map(|problem| problem.def().name);
     let known: BTreeSet<&str> = anomaly::all().map(|def| def.name).chain(problems).collect();
-    let (mut met, mut complaints) = (0, Vec::new());
-    for source in sources().iter().filter(|source| !source.is_test()) {
+    let (mut kind_count, mut violations) = (0, Vec::new());
+    for source in rust_sources().iter().filter(|source| !source.is_test()) {
         if !["checker/src/", "workloads/src/"]
             .iter()
-            .any(|room| source.path.starts_with(room))
+            .any(|dir| source.path.starts_with(dir))
         {
             continue;
         }
-        let is_list = KINDS.contains(&source.path.as_str());
-        let marks = MADE.into_iter().chain(is_list.then_some("=> "));
-        for name in marks.flat_map(|mark| names(source.without_tests(), mark)) {
-            met += 1;
+        let is_list = KIND_TABLE_FILES.contains(&source.path.as_str());
+        let prefixes = CONSTRUCTOR_PREFIXES
+            .into_iter()
+            .chain(is_list.then_some("=> "));
+        for name in prefixes.flat_map(|prefix| literals_after(source.without_tests(), prefix)) {
+            kind_count += 1;
             if !known.contains(name) {
-                complaints.push(format!("{}: nobody explains {name}", source.path));
+                violations.push(format!("{}: nobody explains {name}", source.path));
             }
         }
     }
-    assert!(met > 50, "the kinds are found: {met}");
-    super::report(&complaints);
+    assert!(
+        kind_count > 50,
+        "found only {kind_count} anomaly kinds in the sources"
+    );
+    super::assert_no_violations(&violations);
 }

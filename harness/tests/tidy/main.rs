@@ -1,4 +1,4 @@
-//! The house rules that neither the compiler nor clippy knows.
+//! Enforces the project conventions that neither the compiler nor Clippy checks.
 
 mod anomalies;
 mod manifests;
@@ -7,44 +7,49 @@ mod sources;
 
 use std::collections::BTreeSet;
 
-use manifests::{Manifest, ROOMS};
-use sources::{Source, sources};
+use manifests::{CRATES, Manifest};
+use sources::{SourceFile, rust_sources};
 
-/// No line is longer, unless it quotes something: messages are quoted whole.
-const COLUMNS: usize = 100;
-/// No file is longer.
-const LINES: usize = 500;
-/// No file of tests is longer.
-const TEST_LINES: usize = 800;
+/// The maximum line length. Lines that contain a string literal are exempt, so that messages need
+/// not be split.
+const MAX_COLUMNS: usize = 100;
+/// The maximum number of lines in a source file.
+const MAX_LINES: usize = 500;
+/// The maximum number of lines in a test file.
+const MAX_TEST_LINES: usize = 800;
 
-/// Fails with everything that was found.
-fn report(complaints: &[String]) {
-    assert!(complaints.is_empty(), "\n{}\n", complaints.join("\n"));
+/// Panics with the list of violations, unless it is empty.
+fn assert_no_violations(violations: &[String]) {
+    assert!(violations.is_empty(), "\n{}\n", violations.join("\n"));
 }
 
 #[test]
-fn lines_fit_a_screen() {
-    let mut complaints = Vec::new();
-    for source in sources() {
+fn lines_are_within_column_limit() {
+    let mut violations = Vec::new();
+    for source in rust_sources() {
         for (number, line) in (1..).zip(source.text.lines()) {
             let columns = line.chars().count();
-            if columns > COLUMNS && !line.contains('"') {
-                complaints.push(format!("{}:{number}: {columns} columns", source.path));
+            if columns > MAX_COLUMNS && !line.contains('"') {
+                violations.push(format!("{}:{number}: {columns} columns", source.path));
             }
         }
     }
-    report(&complaints);
+    assert_no_violations(&violations);
 }
 
 #[test]
-fn files_can_be_read_in_one_go() {
-    let too_long = |source: Source| {
-        let limit = if source.is_test() { TEST_LINES } else { LINES };
+fn files_are_within_line_limit() {
+    let too_long = |source: SourceFile| {
+        let limit = if source.is_test() {
+            MAX_TEST_LINES
+        } else {
+            MAX_LINES
+        };
         let lines = source.text.lines().count();
         (lines > limit).then(|| format!("{}: {lines} lines are more than {limit}", source.path))
     };
-    report(
-        &sources()
+    assert_no_violations(
+        &rust_sources()
             .into_iter()
             .filter_map(too_long)
             .collect::<Vec<_>>(),
@@ -52,8 +57,8 @@ fn files_can_be_read_in_one_go() {
 }
 
 #[test]
-fn every_module_says_what_it_is_for() {
-    let silent = |source: Source| {
+fn every_file_has_module_docs() {
+    let missing_docs = |source: SourceFile| {
         (!source.text.starts_with("//! ")).then(|| {
             format!(
                 "{}: does not begin with `//! ` and its purpose",
@@ -61,14 +66,19 @@ fn every_module_says_what_it_is_for() {
             )
         })
     };
-    report(&sources().into_iter().filter_map(silent).collect::<Vec<_>>());
+    assert_no_violations(
+        &rust_sources()
+            .into_iter()
+            .filter_map(missing_docs)
+            .collect::<Vec<_>>(),
+    );
 }
 
 #[test]
 fn every_file_belongs_to_a_module() {
-    let all = sources();
-    let orphan = |source: &Source| {
-        let declaration = source.declaration()?;
+    let all = rust_sources();
+    let orphan = |source: &SourceFile| {
+        let declaration = source.mod_declaration()?;
         let declared = source
             .possible_parents()
             .iter()
@@ -76,11 +86,12 @@ fn every_file_belongs_to_a_module() {
             .any(|parent| parent.text.contains(&declaration));
         (!declared).then(|| format!("{}: nobody says `{declaration}`", source.path))
     };
-    report(&all.iter().filter_map(orphan).collect::<Vec<_>>());
+    assert_no_violations(&all.iter().filter_map(orphan).collect::<Vec<_>>());
 }
 
-/// What touches the world outside: forbidden where only deciding is done.
-const WORLD: &[&str] = &[
+/// Standard library modules that perform I/O or are otherwise impure. They are forbidden in the
+/// sans-I/O parts of the workspace.
+const IO_MODULES: &[&str] = &[
     "std::fs",
     "std::net",
     "std::process",
@@ -89,9 +100,9 @@ const WORLD: &[&str] = &[
 ];
 
 #[test]
-fn where_deciding_is_done_nothing_touches_the_world() {
-    let mut complaints = Vec::new();
-    for source in sources() {
+fn pure_modules_do_no_io() {
+    let mut violations = Vec::new();
+    for source in rust_sources() {
         let pure = [
             "checker/src",
             "workloads/src",
@@ -101,119 +112,125 @@ fn where_deciding_is_done_nothing_touches_the_world() {
             "nodes/src/reference",
         ]
         .iter()
-        .any(|room| source.path.starts_with(room));
-        let pure = pure && !source.path.starts_with(manifests::NETWORK.0);
+        .any(|dir| source.path.starts_with(dir));
+        let pure = pure && !source.path.starts_with(manifests::NETWORK_EXCEPTION.0);
         if !pure || source.is_test() {
             continue;
         }
-        for part in WORLD
+        for module in IO_MODULES
             .iter()
-            .filter(|part| source.without_tests().contains(**part))
+            .filter(|module| source.without_tests().contains(**module))
         {
-            complaints.push(format!("{}: uses {part}", source.path));
+            violations.push(format!("{}: uses {module}", source.path));
         }
     }
-    report(&complaints);
+    assert_no_violations(&violations);
 }
 
 #[test]
-fn rooms_know_only_the_rooms_they_may_know() {
-    let mut complaints = Vec::new();
+fn crates_have_only_allowed_dependencies() {
+    let mut violations = Vec::new();
     let mut earlier = BTreeSet::new();
-    for room in ROOMS {
-        let manifest = Manifest::read(room.dir);
-        for known in room.knows {
+    for member in CRATES {
+        let manifest = Manifest::read(member.dir);
+        for dependency in member.allowed_deps {
             assert!(
-                earlier.contains(known),
-                "{known} stands before {} in ROOMS",
-                room.name
+                earlier.contains(dependency),
+                "{dependency} must come before {} in CRATES",
+                member.name
             );
         }
-        earlier.insert(room.name);
-        let rooms = ROOMS.iter().map(|r| r.name);
-        for other in rooms.filter(|name| manifest.all().contains(*name)) {
-            if !room.knows.contains(&other) {
-                complaints.push(format!("{} must not depend on {other}", room.name));
+        earlier.insert(member.name);
+        let crate_names = CRATES.iter().map(|r| r.name);
+        for other in crate_names.filter(|name| manifest.dependencies().contains(*name)) {
+            if !member.allowed_deps.contains(&other) {
+                violations.push(format!("{} must not depend on {other}", member.name));
             }
         }
-        for only_harness in manifests::EDGE
+        for os_package in manifests::HARNESS_ONLY_PACKAGES
             .iter()
-            .filter(|name| manifest.all().contains(**name))
+            .filter(|name| manifest.dependencies().contains(**name))
         {
-            let (place, packages) = manifests::NETWORK;
-            let is_there = place.starts_with(&format!("{}/", room.dir));
-            if room.name != "harness" && !(is_there && packages.contains(only_harness)) {
-                complaints.push(format!("{} must not depend on {only_harness}", room.name));
+            let (network_dir, packages) = manifests::NETWORK_EXCEPTION;
+            let has_network_dir = network_dir.starts_with(&format!("{}/", member.dir));
+            if member.name != "harness" && !(has_network_dir && packages.contains(os_package)) {
+                violations.push(format!("{} must not depend on {os_package}", member.name));
             }
         }
     }
-    report(&complaints);
+    assert_no_violations(&violations);
 }
 
 #[test]
-fn the_network_is_reached_in_one_place_outside_the_harness() {
-    let (place, packages) = manifests::NETWORK;
-    let mut complaints = Vec::new();
-    let (inside, outside): (Vec<Source>, Vec<Source>) = sources()
+fn networking_in_nodes_is_confined_to_one_directory() {
+    let (network_dir, packages) = manifests::NETWORK_EXCEPTION;
+    let mut violations = Vec::new();
+    let (inside, outside): (Vec<SourceFile>, Vec<SourceFile>) = rust_sources()
         .into_iter()
         .filter(|source| source.path.starts_with("nodes/"))
-        .partition(|source| source.path.starts_with(place));
-    assert!(inside.len() > 3, "{place} is there");
+        .partition(|source| source.path.starts_with(network_dir));
+    assert!(inside.len() > 3, "too few source files in {network_dir}");
     for package in packages {
         let path = format!("{}::", package.replace('-', "_"));
         for source in outside.iter().filter(|s| s.text.contains(&path)) {
-            complaints.push(format!("{}: uses {package}", source.path));
+            violations.push(format!("{}: uses {package}", source.path));
         }
     }
-    report(&complaints);
+    assert_no_violations(&violations);
 }
 
 #[test]
 fn every_dependency_is_used() {
-    let sources = sources();
-    let mut complaints = Vec::new();
-    for room in ROOMS {
-        let own: Vec<&Source> = sources.iter().filter(|s| s.room() == room.dir).collect();
-        for dependency in Manifest::read(room.dir).all() {
+    let sources = rust_sources();
+    let mut violations = Vec::new();
+    for member in CRATES {
+        let crate_sources: Vec<&SourceFile> = sources
+            .iter()
+            .filter(|s| s.crate_dir() == member.dir)
+            .collect();
+        for dependency in Manifest::read(member.dir).dependencies() {
             let path = format!("{}::", dependency.replace('-', "_"));
-            if !own.iter().any(|source| source.text.contains(&path)) {
-                complaints.push(format!("{} does not use {dependency}", room.name));
+            if !crate_sources
+                .iter()
+                .any(|source| source.text.contains(&path))
+            {
+                violations.push(format!("{} does not use {dependency}", member.name));
             }
         }
     }
-    report(&complaints);
+    assert_no_violations(&violations);
 }
 
 #[test]
-fn every_dependency_has_its_reason_in_the_docs() {
+fn every_dependency_is_documented() {
     let mut used: BTreeSet<String> = BTreeSet::new();
-    for room in ROOMS {
-        used.extend(Manifest::read(room.dir).all());
+    for member in CRATES {
+        used.extend(Manifest::read(member.dir).dependencies());
     }
-    used.retain(|name| ROOMS.iter().all(|room| room.name != name));
+    used.retain(|name| CRATES.iter().all(|member| member.name != name));
     let mut declared = manifests::workspace_dependencies();
-    declared.retain(|name| ROOMS.iter().all(|room| room.name != name));
+    declared.retain(|name| CRATES.iter().all(|member| member.name != name));
     assert_eq!(
         used, declared,
-        "Cargo.toml lists exactly what the rooms use"
+        "Cargo.toml must list exactly the dependencies that the crates use"
     );
 
-    let page = sources::read("docs/dependencies.md");
-    let explained: BTreeSet<String> = page
+    let page = sources::read_repo_file("docs/dependencies.md");
+    let documented: BTreeSet<String> = page
         .lines()
         .filter_map(|line| line.strip_prefix("| `")?.split_once('`'))
         .map(|(name, _)| name.to_owned())
         .collect();
     assert_eq!(
-        explained, declared,
-        "docs/dependencies.md has one line for each"
+        documented, declared,
+        "docs/dependencies.md must have one row for each dependency"
     );
 }
 
 #[test]
-fn links_in_documents_lead_somewhere() {
-    let mut complaints = Vec::new();
-    for page in sources::pages() {
+fn doc_links_resolve() {
+    let mut violations = Vec::new();
+    for page in sources::doc_pages() {
         let dir = page.path.rsplit_once('/').map_or(".", |(dir, _)| dir);
         let links = page.text.split("](").skip(1);
         let targets = links
@@ -221,22 +238,24 @@ fn links_in_documents_lead_somewhere() {
             .map(|(target, _)| target);
         for target in targets.filter(|target| !target.starts_with("http")) {
             let file = target.split('#').next().unwrap_or_default();
-            let there = sources::root().join(dir).join(file).exists();
-            if !file.is_empty() && !there {
-                complaints.push(format!("{}: nothing is at {target}", page.path));
+            let exists = sources::repo_root().join(dir).join(file).exists();
+            if !file.is_empty() && !exists {
+                violations.push(format!("{}: nothing is at {target}", page.path));
             }
         }
     }
-    report(&complaints);
+    assert_no_violations(&violations);
 }
 
 #[test]
-fn the_troubleshooting_page_quotes_existing_messages() {
-    let code = sources().into_iter().filter(|source| !source.is_test());
+fn troubleshooting_page_quotes_existing_messages() {
+    let code = rust_sources()
+        .into_iter()
+        .filter(|source| !source.is_test());
     let mut texts: String = code.map(|source| source.text).collect();
-    texts += &sources::read("checker/src/run/wording.txt");
-    let page = sources::read("docs/how-to/troubleshooting.md");
+    texts += &sources::read_repo_file("checker/src/run/wording.txt");
+    let page = sources::read_repo_file("docs/how-to/troubleshooting.md");
     let quotes = page.lines().filter_map(|line| line.strip_prefix("### `"));
     let missing = quotes.filter(|quote| !texts.contains(quote.trim_end_matches('`')));
-    report(&missing.map(str::to_owned).collect::<Vec<_>>());
+    assert_no_violations(&missing.map(str::to_owned).collect::<Vec<_>>());
 }

@@ -1,31 +1,40 @@
-//! The crates and what they may depend on.
+//! The workspace's crates and their allowed dependencies.
 
 use std::collections::BTreeSet;
 
-use super::sources::read;
+use super::sources::read_repo_file;
 
 /// A crate of the workspace.
-pub(crate) struct Room {
+pub(crate) struct WorkspaceCrate {
     pub(crate) name: &'static str,
     pub(crate) dir: &'static str,
-    /// The rooms that it may depend on; all stand before it in [`ROOMS`], so there are no cycles.
-    pub(crate) knows: &'static [&'static str],
+    /// The workspace crates that this one may depend on. They must all precede it in [`CRATES`],
+    /// which rules out cycles.
+    pub(crate) allowed_deps: &'static [&'static str],
 }
 
-const fn room(name: &'static str, dir: &'static str, knows: &'static [&'static str]) -> Room {
-    Room { name, dir, knows }
+const fn workspace_crate(
+    name: &'static str,
+    dir: &'static str,
+    allowed_deps: &'static [&'static str],
+) -> WorkspaceCrate {
+    WorkspaceCrate {
+        name,
+        dir,
+        allowed_deps,
+    }
 }
 
-/// All rooms.
-pub(crate) const ROOMS: &[Room] = &[
-    room("checker", "checker", &[]),
-    room("protocol", "workloads/protocol", &[]),
-    room("workloads", "workloads", &["checker", "protocol"]),
-    room("nodes", "nodes", &["protocol"]),
-    room("results", "results", &["checker"]),
-    room("sandbox", "harness/sandbox", &[]),
-    room("vtime", "harness/vtime", &["sandbox"]),
-    room(
+/// All workspace crates, in dependency order.
+pub(crate) const CRATES: &[WorkspaceCrate] = &[
+    workspace_crate("checker", "checker", &[]),
+    workspace_crate("protocol", "workloads/protocol", &[]),
+    workspace_crate("workloads", "workloads", &["checker", "protocol"]),
+    workspace_crate("nodes", "nodes", &["protocol"]),
+    workspace_crate("results", "results", &["checker"]),
+    workspace_crate("sandbox", "harness/sandbox", &[]),
+    workspace_crate("vtime", "harness/vtime", &["sandbox"]),
+    workspace_crate(
         "harness",
         "harness",
         &[
@@ -40,9 +49,9 @@ pub(crate) const ROOMS: &[Room] = &[
     ),
 ];
 
-/// Packages that reach the operating system or the terminal: for the harness only, but for one
-/// place in [`NETWORK`].
-pub(crate) const EDGE: &[&str] = &[
+/// Packages that access the operating system or the terminal. Only the harness may use them, except
+/// as [`NETWORK_EXCEPTION`] allows.
+pub(crate) const HARNESS_ONLY_PACKAGES: &[&str] = &[
     "anstream",
     "clap",
     "clap_complete",
@@ -52,40 +61,41 @@ pub(crate) const EDGE: &[&str] = &[
     "tokio",
 ];
 
-/// The one place outside the harness that reaches a network, and by which packages: these may be
-/// used nowhere else in its room.
-pub(crate) const NETWORK: (&str, &[&str]) =
+/// The only directory outside the harness that may use the network, and the packages that it uses
+/// for that. The rest of its crate must not use them.
+pub(crate) const NETWORK_EXCEPTION: (&str, &[&str]) =
     ("nodes/src/quorum/http/", &["axum", "hyper-util", "tokio"]);
 
-/// The dependencies of a crate.
+/// A parsed `Cargo.toml`.
 pub(crate) struct Manifest {
     table: toml::Table,
 }
 
 impl Manifest {
+    /// Reads the manifest in `dir`, which is relative to the repository root.
     pub(crate) fn read(dir: &str) -> Self {
-        let text = read(&format!("{dir}/Cargo.toml"));
+        let text = read_repo_file(&format!("{dir}/Cargo.toml"));
         let table = text
             .parse()
             .unwrap_or_else(|e| panic!("{dir}/Cargo.toml: {e}"));
         Self { table }
     }
 
-    /// Those of the library and those of its tests, on any system.
-    pub(crate) fn all(&self) -> BTreeSet<String> {
+    /// Returns the names of all normal, dev, build and target-specific dependencies.
+    pub(crate) fn dependencies(&self) -> BTreeSet<String> {
         let targets = self.table.get("target").and_then(toml::Value::as_table);
-        let of_targets = targets.into_iter().flat_map(toml::Table::values);
+        let target_tables = targets.into_iter().flat_map(toml::Table::values);
         ["dependencies", "dev-dependencies", "build-dependencies"]
             .iter()
             .filter_map(|section| self.table.get(*section))
-            .chain(of_targets.filter_map(|target| target.get("dependencies")))
+            .chain(target_tables.filter_map(|target| target.get("dependencies")))
             .filter_map(toml::Value::as_table)
             .flat_map(|section| section.keys().cloned())
             .collect()
     }
 }
 
-/// The keys of `[workspace.dependencies]`.
+/// Returns the keys of `[workspace.dependencies]`.
 pub(crate) fn workspace_dependencies() -> BTreeSet<String> {
     let manifest = Manifest::read(".");
     let section = &manifest.table["workspace"]["dependencies"];

@@ -1,32 +1,36 @@
-//! Adding a processor touches one folder.
+//! Checks that architecture-specific code stays in one directory, so that a port to a new CPU
+//! touches nothing else.
 
-use super::report;
-use super::sources::{collect, sources};
+use super::assert_no_violations;
+use super::sources::{collect_files, rust_sources};
 
-const FOLDER: &str = "harness/vtime/src/arch/";
+const ARCH_DIR: &str = "harness/vtime/src/arch/";
 
-/// What chooses between processors, or is written for one.
-const MARKS: &str = "target_arch target_feature std::arch core::arch asm! __asm__ __x86_64__ \
+/// Tokens that indicate architecture-specific code, separated by spaces.
+const ARCH_TOKENS: &str = "target_arch target_feature std::arch core::arch asm! __asm__ __x86_64__ \
                      __aarch64__ user_regs_struct PTRACE_GETREGS PTRACE_SETREGS";
 
-/// Not `x16` and the like, which are also hexadecimal escapes.
+/// Register names, separated by spaces. Omits names such as `x16`, which also occur in hexadecimal
+/// escapes.
 const REGISTERS: &str = "rax rbx rcx rdx rsi rdi rsp rip eax ebx ecx edx orig_rax x8 nzcv";
 
 #[test]
-fn processors_are_known_in_one_folder() {
-    let mut files = sources();
-    for end in [".c", ".h", ".S"] {
-        collect("harness", end, &mut files);
+fn arch_specific_code_stays_in_arch_dir() {
+    let mut files = rust_sources();
+    for extension in [".c", ".h", ".S"] {
+        collect_files("harness", extension, &mut files);
     }
-    files.retain(|file| !file.path.starts_with(FOLDER) && file.path != file!());
-    let mut complaints = Vec::new();
+    files.retain(|file| !file.path.starts_with(ARCH_DIR) && file.path != file!());
+    let mut violations = Vec::new();
     for file in files {
-        let marks = MARKS.split(' ').filter(|mark| file.text.contains(mark));
+        let tokens = ARCH_TOKENS
+            .split(' ')
+            .filter(|token| file.text.contains(token));
         let words = file.text.split(|c: char| !c.is_alphanumeric() && c != '_');
         let registers = words.filter(|word| REGISTERS.split(' ').any(|name| name == *word));
-        for found in marks.chain(registers) {
-            complaints.push(format!("{}: `{found}` belongs in {FOLDER}", file.path));
+        for token in tokens.chain(registers) {
+            violations.push(format!("{}: `{token}` belongs in {ARCH_DIR}", file.path));
         }
     }
-    report(&complaints);
+    assert_no_violations(&violations);
 }

@@ -1,52 +1,52 @@
-//! The project's files.
+//! Loads the repository's source files and documentation.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// A file of source code or text, with its path from the top of the repository.
-pub(crate) struct Source {
+/// A source or text file, with its path relative to the repository root.
+pub(crate) struct SourceFile {
     pub(crate) path: String,
     pub(crate) text: String,
 }
 
-/// The top of the repository.
-pub(crate) fn root() -> PathBuf {
+/// Returns the path of the repository root.
+pub(crate) fn repo_root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// A file of the repository.
-pub(crate) fn read(path: &str) -> String {
-    fs::read_to_string(root().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"))
+/// Reads a file, given its path relative to the repository root.
+pub(crate) fn read_repo_file(path: &str) -> String {
+    fs::read_to_string(repo_root().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"))
 }
 
-/// All Rust files but the starters, which are templates.
-pub(crate) fn sources() -> Vec<Source> {
-    let mut found = Vec::new();
-    for room in ["checker", "harness", "nodes", "results", "workloads"] {
-        collect(room, ".rs", &mut found);
+/// Loads all Rust files except the starter templates.
+pub(crate) fn rust_sources() -> Vec<SourceFile> {
+    let mut files = Vec::new();
+    for dir in ["checker", "harness", "nodes", "results", "workloads"] {
+        collect_files(dir, ".rs", &mut files);
     }
-    assert!(found.len() > 100, "the sources are found");
-    found
+    assert!(files.len() > 100, "found too few source files");
+    files
 }
 
-/// All documents.
-pub(crate) fn pages() -> Vec<Source> {
-    let page = |path: &str| Source {
+/// Loads the top-level Markdown files and those in `docs/`.
+pub(crate) fn doc_pages() -> Vec<SourceFile> {
+    let page = |path: &str| SourceFile {
         path: path.to_owned(),
-        text: read(path),
+        text: read_repo_file(path),
     };
-    let mut found = vec![
+    let mut files = vec![
         page("README.md"),
         page("CHANGELOG.md"),
         page("CONTRIBUTING.md"),
     ];
-    collect("docs", ".md", &mut found);
-    found
+    collect_files("docs", ".md", &mut files);
+    files
 }
 
-/// Adds the files below `dir` whose names end so.
-pub(crate) fn collect(dir: &str, end: &str, found: &mut Vec<Source>) {
-    let entries = fs::read_dir(root().join(dir)).unwrap_or_else(|e| panic!("{dir}: {e}"));
+/// Recursively appends the files under `dir` whose names end with `suffix`, in sorted order.
+pub(crate) fn collect_files(dir: &str, suffix: &str, files: &mut Vec<SourceFile>) {
+    let entries = fs::read_dir(repo_root().join(dir)).unwrap_or_else(|e| panic!("{dir}: {e}"));
     let mut names: Vec<String> = entries
         .map(|entry| {
             entry
@@ -63,29 +63,29 @@ pub(crate) fn collect(dir: &str, end: &str, found: &mut Vec<Source>) {
         if path == "nodes/starters" {
             continue;
         }
-        if root().join(&path).is_dir() {
-            collect(&path, end, found);
-        } else if path.ends_with(end) {
-            let text = read(&path);
-            found.push(Source { path, text });
+        if repo_root().join(&path).is_dir() {
+            collect_files(&path, suffix, files);
+        } else if path.ends_with(suffix) {
+            let text = read_repo_file(&path);
+            files.push(SourceFile { path, text });
         }
     }
 }
 
-impl Source {
-    /// Whether it holds nothing but tests.
+impl SourceFile {
+    /// Returns whether the file contains only tests.
     pub(crate) fn is_test(&self) -> bool {
         self.path.contains("/tests/") || self.path.ends_with("/tests.rs")
     }
 
-    /// The text before the tests at its end.
+    /// Returns the text that precedes the inline `tests` module.
     pub(crate) fn without_tests(&self) -> &str {
         let end = self.text.find("#[cfg(test)]\nmod tests {");
         &self.text[..end.unwrap_or(self.text.len())]
     }
 
-    /// The directory of its crate.
-    pub(crate) fn room(&self) -> &str {
+    /// Returns the directory of the crate that contains the file.
+    pub(crate) fn crate_dir(&self) -> &str {
         const NESTED: [&str; 3] = ["workloads/protocol", "harness/sandbox", "harness/vtime"];
         let is_in = |dir: &&&str| Path::new(&self.path).starts_with(**dir);
         match NESTED.iter().find(is_in) {
@@ -94,20 +94,21 @@ impl Source {
         }
     }
 
-    /// How its parent names it; nothing for the root of a crate, a test or a bench.
-    pub(crate) fn declaration(&self) -> Option<String> {
-        let (_, below) = self.path.split_once("/src/")?;
-        let module = below
+    /// Returns the `mod name;` line that must declare this file, or `None` for a crate root or a
+    /// file outside `src/`.
+    pub(crate) fn mod_declaration(&self) -> Option<String> {
+        let (_, relative) = self.path.split_once("/src/")?;
+        let module = relative
             .strip_suffix("/mod.rs")
-            .or(below.strip_suffix(".rs"))?;
+            .or(relative.strip_suffix(".rs"))?;
         let name = module.rsplit('/').next()?;
         (!matches!(module, "lib" | "main")).then(|| format!("mod {name};"))
     }
 
-    /// The files in which its declaration may stand.
+    /// Returns the paths of the files that could contain this file's `mod` declaration.
     pub(crate) fn possible_parents(&self) -> Vec<String> {
-        let own = self.path.strip_suffix("/mod.rs").unwrap_or(&self.path);
-        let dir = own.rsplit_once('/').map_or("", |(dir, _)| dir);
+        let module_path = self.path.strip_suffix("/mod.rs").unwrap_or(&self.path);
+        let dir = module_path.rsplit_once('/').map_or("", |(dir, _)| dir);
         let mut parents: Vec<String> = ["mod", "lib", "main"]
             .map(|name| format!("{dir}/{name}.rs"))
             .to_vec();

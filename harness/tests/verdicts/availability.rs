@@ -1,16 +1,17 @@
-//! The availability rule, the wait for convergence, and the flags that change strictness.
+//! Tests the availability check, the wait for convergence, and the strictness flags.
 
 use serde_json::Value;
 
-use super::PROGRAMS;
-use super::desk::Desk;
+use super::PROGRAMS_DIR;
+use super::desk::TestEnv;
 
-/// Runs the binary with seed 1, unless `args` has one. `./` stands for the test programs.
-fn json(desk: &Desk, args: &str) -> Value {
-    let args = args.replace("./", &format!("{PROGRAMS}/"));
+/// Runs `splitbrain` and returns its JSON output. Defaults to seed 1, and expands `./` to the
+/// directory of the test programs.
+fn run_seeded(env: &TestEnv, args: &str) -> Value {
+    let args = args.replace("./", &format!("{PROGRAMS_DIR}/"));
     match args.contains("--seed") || args.starts_with("check") {
-        true => desk.json(&args),
-        false => desk.json(&args.replacen(' ', " --seed 1 ", 1)),
+        true => env.run_json(&args),
+        false => env.run_json(&args.replacen(' ', " --seed 1 ", 1)),
     }
 }
 
@@ -33,20 +34,20 @@ fn assert_unavailable(grade: &Value) {
 
 #[test]
 fn programs_that_refuse_most_updates_lose_points() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(env) = TestEnv::new() else { return };
     for args in [
         "grade counter --item cluster --bin ./counter_one_add.py",
         "grade vector-kv --item alone --bin ./vector_lazy.py -- refuse",
         "grade gossip-glomers --item 4 --bin ./counter_one_add.py",
     ] {
-        assert_unavailable(&json(&desk, args));
+        assert_unavailable(&run_seeded(&env, args));
     }
 }
 
 #[test]
-fn a_counter_that_hangs_during_partitions_fails_unless_the_rules_are_maelstroms() {
-    let Some(desk) = Desk::new() else { return };
-    let grade = |args: &str| json(&desk, &format!("grade {args} --bin ./counter_primary.py"));
+fn counter_that_hangs_during_partitions_fails_unless_lenient() {
+    let Some(env) = TestEnv::new() else { return };
+    let grade = |args: &str| run_seeded(&env, &format!("grade {args} --bin ./counter_primary.py"));
     assert_unavailable(&grade("counter --item partition --item isolated"));
     assert_eq!(grade("counter --item cluster")["verdict"], "valid");
     assert_eq!(
@@ -56,8 +57,8 @@ fn a_counter_that_hangs_during_partitions_fails_unless_the_rules_are_maelstroms(
 }
 
 #[test]
-fn a_failure_shows_the_most_common_error_and_the_first_failed_request() {
-    let Some(desk) = Desk::new() else { return };
+fn failure_shows_most_common_error_and_first_failed_request() {
+    let Some(env) = TestEnv::new() else { return };
     for (args, error) in [
         (
             "-w lin-kv --rate 50 --bin ./two-faults.py -- shrugs",
@@ -68,10 +69,7 @@ fn a_failure_shows_the_most_common_error_and_the_first_failed_request() {
             "my queue is full",
         ),
     ] {
-        let run = json(
-            &desk,
-            &format!("test --node-count 1 --time-limit 10 {args}"),
-        );
+        let run = run_seeded(&env, &format!("test --node-count 1 --time-limit 10 {args}"));
         let failed = failed_checks(&run);
         let check = failed.last().expect("a failed check");
         assert_eq!(check["name"], "availability");
@@ -83,10 +81,10 @@ fn a_failure_shows_the_most_common_error_and_the_first_failed_request() {
 
 #[test]
 fn one_dropped_request_is_not_a_violation() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(env) = TestEnv::new() else { return };
     for flags in ["", "--lenient", "--without progress"] {
-        let run = json(
-            &desk,
+        let run = run_seeded(
+            &env,
             &format!(
                 "test -w ./extends.toml --node-count 1 --rate 30 --time-limit 2 --timeout 200 \
                  --seed 2 {flags} --bin ./two-faults.py -- mixed"
@@ -99,26 +97,26 @@ fn one_dropped_request_is_not_a_violation() {
 }
 
 #[test]
-fn a_history_without_a_successful_operation_is_unknown() {
-    let Some(desk) = Desk::in_any_time() else {
+fn history_without_successful_ops_is_unknown() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
     for level in ["", "--level sequential", "--stop-on-violation"] {
         let args = format!("check ./nothing-answered.edn --model register {level}");
-        assert_eq!(json(&desk, &args)["verdict"], "unknown", "{level}");
+        assert_eq!(run_seeded(&env, &args)["verdict"], "unknown", "{level}");
     }
 }
 
 #[test]
-fn a_counter_that_gossips_every_five_seconds_gets_every_point() {
-    let Some(desk) = Desk::new() else { return };
-    let grade = json(&desk, "grade counter --bin ./counter_gossip_5s.py");
+fn slowly_gossiping_counter_earns_full_points() {
+    let Some(env) = TestEnv::new() else { return };
+    let grade = run_seeded(&env, "grade counter --bin ./counter_gossip_5s.py");
     assert_eq!(grade["points"], 100, "{grade:#}");
     let args = "grade counter --item cluster --recovery 1 --bin ./counter_gossip_5s.py";
-    let hasty = json(&desk, args);
-    assert_eq!(hasty["points"], 0);
+    let short_recovery = run_seeded(&env, args);
+    assert_eq!(short_recovery["points"], 0);
     assert!(
-        hasty["items"][0]["note"]
+        short_recovery["items"][0]["note"]
             .to_string()
             .contains("1 s to recover")
     );
@@ -126,10 +124,10 @@ fn a_counter_that_gossips_every_five_seconds_gets_every_point() {
 
 #[test]
 fn gossip_glomers_is_graded_by_its_published_rules_unless_strict() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(env) = TestEnv::new() else { return };
     let grade = |flag: &str| {
         let args = format!("grade gossip-glomers --item 4 {flag} --bin ./late_counter.py");
-        json(&desk, &args)
+        run_seeded(&env, &args)
     };
     let lenient = grade("");
     assert_eq!(lenient["points"], 15);
@@ -140,9 +138,9 @@ fn gossip_glomers_is_graded_by_its_published_rules_unless_strict() {
 }
 
 #[test]
-fn a_campaign_takes_the_same_strictness_flags() {
-    let Some(desk) = Desk::new() else { return };
-    desk.write(
+fn campaign_accepts_strictness_flags() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
         "c.toml",
         "[campaign]\nname = 'c'\nseeds = 1\nshrink = false\n\
          [[program]]\nname = 'p'\nbin = 'splitbrain'\n\
@@ -150,7 +148,7 @@ fn a_campaign_takes_the_same_strictness_flags() {
          [[run]]\nworkload = 'g-counter'\nnode_count = 1\nrate = 50\ntime_limit = 2\n",
     );
     for (flags, exit) in [("", 1), ("--lenient", 0), ("--without conter", 2)] {
-        let output = desk.shell(&format!("splitbrain campaign c.toml {flags}"));
+        let output = env.run_shell(&format!("splitbrain campaign c.toml {flags}"));
         assert_eq!(output.status.code(), Some(exit), "{flags}");
     }
 }
@@ -158,8 +156,8 @@ fn a_campaign_takes_the_same_strictness_flags() {
 #[test]
 fn every_built_in_suite_waits_ten_seconds_for_convergence() {
     let suites = workloads::suite::BUILT_IN.iter();
-    let suites = suites.map(|suite| suite.suite().expect("a suite"));
-    let derived = workloads::built_in_workloads().map(workloads::suite::Suite::of);
+    let suites = suites.map(|suite| suite.parse().expect("a suite"));
+    let derived = workloads::built_in_workloads().map(workloads::suite::Suite::from_workload);
     for item in suites.chain(derived).flat_map(|suite| suite.items) {
         if let workloads::suite::ItemKind::Run(run) = item.kind {
             assert!(run.options.recovery >= 10.0, "{}", item.id);

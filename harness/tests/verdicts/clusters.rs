@@ -1,4 +1,5 @@
-//! The cluster suites: every item has a requirement, and catches a program that breaks it.
+//! Tests the cluster suites. Every item must have a requirement and must fail a program that
+//! violates it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,24 +8,25 @@ use serde_json::Value;
 use workloads::scenario;
 use workloads::suite::{ItemKind, Suite, built_in};
 
-use super::PROGRAMS;
-use super::desk::Desk;
+use super::PROGRAMS_DIR;
+use super::desk::TestEnv;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
 const GO_BUILD: &str =
     r#"build = ["go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "program.out", "."]"#;
 
-fn suite(name: &str) -> Suite {
-    built_in(name).expect("built in").suite().expect("a suite")
+fn load_suite(name: &str) -> Suite {
+    built_in(name).expect("built in").parse().expect("a suite")
 }
 
-/// Returns the replacements that turn a correct program into each bug.
-fn bugs() -> BTreeMap<String, Vec<(String, String)>> {
+/// Returns, for each bug, the text replacements that inject it into a correct program.
+fn load_bugs() -> BTreeMap<String, Vec<(String, String)>> {
     toml::from_str(include_str!("programs/cluster_bugs.toml")).expect("valid TOML")
 }
 
-/// Runs one item on the suite's correct Python programs with these replacements.
-fn verdict(desk: &Desk, suite: &Suite, id: &str, replacements: &[(String, String)]) -> Value {
+/// Applies `replacements` to the suite's correct Python programs, runs the item `id`, and returns
+/// its verdict.
+fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, String)]) -> Value {
     let item = suite.items.iter().find(|item| item.id == id);
     let ItemKind::Cluster(cluster) = &item.expect("an item").kind else {
         panic!("{id} is not a cluster");
@@ -37,29 +39,33 @@ fn verdict(desk: &Desk, suite: &Suite, id: &str, replacements: &[(String, String
         .replace(GO_BUILD, "")
         .replace(r#"["./program.out"]"#, r#"["python3", "main.py"]"#)
         .replace(r#"["go", "run", "."]"#, r#"["python3", "main.py"]"#);
-    desk.write("scenario.toml", &text);
+    env.write("scenario.toml", &text);
     let processes = scenario::Scenario::parse(&text).expect("valid").processes;
     for process in &processes {
         let dir = process.dir.trim_start_matches("second/");
         let source = match (suite.name.starts_with("quorum"), dir) {
-            (true, "client") => format!("{PROGRAMS}/quorum_store/client.py"),
-            (true, _) => format!("{PROGRAMS}/quorum_store/replica.py"),
+            (true, "client") => format!("{PROGRAMS_DIR}/quorum_store/client.py"),
+            (true, _) => format!("{PROGRAMS_DIR}/quorum_store/replica.py"),
             (false, _) => format!("$ROOT/nodes/programs/{}/{dir}/main.py", suite.name),
         };
-        let correct = desk.text(&format!("cat {source}"));
+        let correct = env.stdout(&format!("cat {source}"));
         let replace = |text: String, (old, new): &(String, String)| text.replace(old, new);
         let program = replacements.iter().fold(correct, replace);
-        desk.write(&format!("work/{dir}/main.py"), &program);
+        env.write(&format!("work/{dir}/main.py"), &program);
     }
-    desk.json("cluster ./scenario.toml --dir work --seed 1")["verdict"].clone()
+    env.run_json("cluster ./scenario.toml --dir work --seed 1")["verdict"].clone()
 }
 
 #[test]
 fn every_item_has_a_requirement_and_every_requirement_a_bug() {
-    let bugs = bugs();
-    for suite in SUITES.map(suite) {
+    let bugs = load_bugs();
+    for suite in SUITES.map(load_suite) {
         let items: BTreeSet<_> = suite.items.iter().map(|item| &*item.id).collect();
-        let mapped: BTreeSet<_> = suite.requirements.iter().map(|one| one.check).collect();
+        let mapped: BTreeSet<_> = suite
+            .requirements
+            .iter()
+            .map(|requirement| requirement.check)
+            .collect();
         assert_eq!(items, mapped, "{}", suite.name);
         for requirement in &suite.requirements {
             let name = requirement.bug.as_ref().expect("a bug").name;
@@ -72,29 +78,29 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
 /// Covers `quorum-kv`, or all four suites if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
 fn each_item_passes_the_correct_program_and_catches_its_bugs() {
-    let Some(desk) = Desk::in_any_time() else {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
     let count = std::env::var_os("SPLITBRAIN_NIGHTLY").map_or(1, |_| SUITES.len());
-    let bugs = bugs();
-    for suite in SUITES.into_iter().take(count).map(suite) {
+    let bugs = load_bugs();
+    for suite in SUITES.into_iter().take(count).map(load_suite) {
         for item in &suite.items {
-            let actual = verdict(&desk, &suite, &item.id, &[]);
+            let actual = run_item(&env, &suite, &item.id, &[]);
             assert_eq!(actual, "valid", "{}/{}", suite.name, item.id);
         }
         for requirement in &suite.requirements {
-            // The `cluster` tests run the bugs of the zoo.
+            // Bugs from the zoo are covered by the `cluster` tests.
             let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(bug.name)) else {
                 continue;
             };
-            let actual = verdict(&desk, &suite, requirement.check, bug);
+            let actual = run_item(&env, &suite, requirement.check, bug);
             assert_eq!(actual, "invalid", "{}/{}", suite.name, requirement.name);
         }
     }
 }
 
-fn assert_no_traffic(desk: &Desk, args: &str) {
-    let grade = desk.json(&format!("grade {args}"));
+fn assert_no_traffic(env: &TestEnv, args: &str) {
+    let grade = env.run_json(&format!("grade {args}"));
     assert_eq!(grade["points"], 0, "{grade:#}");
     let checks = grade["items"][0]["runs"][0]["checks"].as_array();
     let mut checks = checks.expect("checks").iter();
@@ -103,19 +109,19 @@ fn assert_no_traffic(desk: &Desk, args: &str) {
 }
 
 #[test]
-fn a_client_that_only_writes_the_expected_file_earns_nothing() {
-    let Some(desk) = Desk::with(&["go"]) else {
+fn client_that_fakes_its_output_earns_no_points() {
+    let Some(env) = TestEnv::with_tools(&["go"]) else {
         return;
     };
-    let args = format!("quorum-kv --item peer2-left-out --dir {PROGRAMS}/quorum_fake");
-    assert_no_traffic(&desk, &args);
+    let args = format!("quorum-kv --item peer2-left-out --dir {PROGRAMS_DIR}/quorum_fake");
+    assert_no_traffic(&env, &args);
 }
 
 #[test]
-fn replicas_that_bypass_the_links_earn_nothing() {
-    let Some(desk) = Desk::in_any_time() else {
+fn replicas_that_bypass_links_earn_no_points() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let args = format!("quorum-kv-http --item calm --bin {PROGRAMS}/http_one_store.py -- tcp");
-    assert_no_traffic(&desk, &args);
+    let args = format!("quorum-kv-http --item calm --bin {PROGRAMS_DIR}/http_one_store.py -- tcp");
+    assert_no_traffic(&env, &args);
 }

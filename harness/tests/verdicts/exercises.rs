@@ -1,12 +1,13 @@
-//! Programs from outside the zoo for `raft`, `leader-election` and `rate-limiter`.
+//! Tests the `raft`, `leader-election` and `rate-limiter` exercises with programs from outside the
+//! zoo.
 
-use super::PROGRAMS;
-use super::desk::Desk;
+use super::PROGRAMS_DIR;
+use super::desk::TestEnv;
 
-/// Returns the checks that a run does not pass, and the types of their anomalies.
-fn failures(desk: &Desk, options: &str, program: &str) -> Vec<String> {
-    let run = desk.json(&format!(
-        "test --seed 1 {options} --bin {PROGRAMS}/{program}"
+/// Runs `program` and returns `check: anomaly-type` for each check that did not pass.
+fn failures(env: &TestEnv, options: &str, program: &str) -> Vec<String> {
+    let run = env.run_json(&format!(
+        "test --seed 1 {options} --bin {PROGRAMS_DIR}/{program}"
     ));
     let mut names = Vec::new();
     for check in run["checks"].as_array().expect("checks") {
@@ -21,30 +22,30 @@ fn failures(desk: &Desk, options: &str, program: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_staged_raft_fails_for_its_service_and_for_its_uncommitted_writes() {
-    let Some(desk) = Desk::new() else { return };
+fn fake_raft_fails_for_service_use_and_uncommitted_writes() {
+    let Some(env) = TestEnv::new() else { return };
     let options = "-w raft --node-count 3 --time-limit 2";
     assert_eq!(
-        failures(&desk, options, "raft_theatre.py"),
+        failures(&env, options, "raft_theatre.py"),
         ["protocol: forbidden-service", "raft: ack-before-commit"]
     );
 }
 
 #[test]
-fn only_the_suite_of_lin_kv_forbids_services() {
-    let Some(desk) = Desk::new() else { return };
+fn lin_kv_forbids_services_only_when_grading() {
+    let Some(env) = TestEnv::new() else { return };
     let program = "raft_theatre.py";
     let options = "-w lin-kv --node-count 1 --rate 30 --time-limit 2";
-    assert_eq!(failures(&desk, options, program), [""; 0]);
-    let args = format!("grade lin-kv --item alone --seed 1 --bin {PROGRAMS}/{program}");
-    assert_eq!(desk.json(&args)["verdict"], "invalid");
+    assert_eq!(failures(&env, options, program), [""; 0]);
+    let args = format!("grade lin-kv --item alone --seed 1 --bin {PROGRAMS_DIR}/{program}");
+    assert_eq!(env.run_json(&args)["verdict"], "invalid");
 }
 
 #[test]
-fn a_staged_election_fails() {
-    let Some(desk) = Desk::new() else { return };
+fn fake_election_fails() {
+    let Some(env) = TestEnv::new() else { return };
     let options = "-w leader-election --node-count 3 --recovery 1";
-    let failed = failures(&desk, options, "election_once.py");
+    let failed = failures(&env, options, "election_once.py");
     for check in ["heartbeat", "timeout", "settled", "leader", "elected"] {
         assert!(
             failed.contains(&format!("{check}: broken-rule")),
@@ -54,8 +55,8 @@ fn a_staged_election_fails() {
 }
 
 #[test]
-fn a_rate_limiter_is_a_token_bucket_with_the_given_rate_and_burst() {
-    let Some(desk) = Desk::new() else { return };
+fn rate_limiter_must_match_token_bucket() {
+    let Some(env) = TestEnv::new() else { return };
     let (limit, fair) = (&["limit: broken-rule"][..], &["fair: broken-rule"][..]);
     for (program, expected) in [
         ("limiter_window.py -- 30", limit),
@@ -67,7 +68,7 @@ fn a_rate_limiter_is_a_token_bucket_with_the_given_rate_and_burst() {
         ("limiter_steps.py -- 10 25 10", limit),
         ("limiter_steps.py -- 10 15 10", fair),
     ] {
-        let failed = failures(&desk, "-w rate-limiter", program);
+        let failed = failures(&env, "-w rate-limiter", program);
         assert_eq!(failed, expected, "{program}");
     }
 }

@@ -1,54 +1,56 @@
-//! Explanations are true, and reports are short.
+//! Checks that failure explanations are accurate and that reports are short.
 
 mod cluster;
 mod truth;
 
 use serde_json::Value;
 
-use super::PROGRAMS;
-use super::desk::Desk;
+use super::PROGRAMS_DIR;
+use super::desk::TestEnv;
 
-const ECHO: &str = "test -w echo --node-count 1 --time-limit 2 --seed 1";
+const ECHO_ARGS: &str = "test -w echo --node-count 1 --time-limit 2 --seed 1";
 
 /// Upper limit for the median length of a failure report, in lines.
 const MAX_MEDIAN_LINES: usize = 25;
 
-/// Runs `test`, asserts that `check` finds the same, and returns the verdict document.
-fn run(desk: &Desk, args: &str) -> Value {
-    let run = desk.json(&format!("test {args}"));
-    assert_eq!(desk.json("check runs/latest")["checks"], run["checks"]);
+/// Runs `splitbrain test`, asserts that `splitbrain check` reproduces its checks, and returns the
+/// verdict document.
+fn run(env: &TestEnv, args: &str) -> Value {
+    let run = env.run_json(&format!("test {args}"));
+    assert_eq!(env.run_json("check runs/latest")["checks"], run["checks"]);
     run
 }
 
-/// Returns the quoted operations or messages (`key`) of the first anomaly.
-fn quoted<'a>(run: &'a Value, key: &str, id: &str) -> Vec<&'a Value> {
+/// Returns the evidence that the first anomaly cites. `key` is `ops` or `messages`, and `id` is the
+/// field that identifies an entry.
+fn cited_evidence<'a>(run: &'a Value, key: &str, id: &str) -> Vec<&'a Value> {
     let mut checks = run["checks"].as_array().expect("checks").iter();
     let failed = checks
         .find(|check| check["verdict"] == "invalid")
         .expect("a failure");
-    let named = failed["anomalies"][0][key].as_array().expect("a list");
+    let cited_ids = failed["anomalies"][0][key].as_array().expect("a list");
     let all = run["evidence"][key].as_array().expect("evidence").iter();
-    all.filter(|item| named.contains(&item[id])).collect()
+    all.filter(|item| cited_ids.contains(&item[id])).collect()
 }
 
-fn dropped(run: &Value) -> Vec<&Value> {
-    let mut messages = quoted(run, "messages", "id");
+fn cited_drops(run: &Value) -> Vec<&Value> {
+    let mut messages = cited_evidence(run, "messages", "id");
     messages.retain(|message| message["steps"][1]["event"] == "drop");
     messages
 }
 
-fn adds(run: &Value) -> Vec<&Value> {
-    let mut ops = quoted(run, "ops", "index");
+fn cited_adds(run: &Value) -> Vec<&Value> {
+    let mut ops = cited_evidence(run, "ops", "index");
     ops.retain(|op| op["f"] == "add");
     ops
 }
 
 #[test]
-fn lost_adds_are_those_whose_messages_were_dropped() {
-    let Some(desk) = Desk::new() else { return };
+fn lost_adds_match_dropped_messages() {
+    let Some(env) = TestEnv::new() else { return };
     let args = "-w g-counter --time-limit 5 --node-count 3 --nemesis partition --seed 1";
-    let run = run(&desk, &format!("{args} --bin {PROGRAMS}/once.py"));
-    let (adds, dropped) = (adds(&run), dropped(&run));
+    let run = run(&env, &format!("{args} --bin {PROGRAMS_DIR}/once.py"));
+    let (adds, dropped) = (cited_adds(&run), cited_drops(&run));
     assert!(!adds.is_empty() && adds.len() == dropped.len(), "{run:#}");
     for (add, message) in adds.iter().zip(dropped) {
         assert_eq!(message["src"], add["node"]);
@@ -60,30 +62,30 @@ fn lost_adds_are_those_whose_messages_were_dropped() {
         assert!(times.map(Value::as_u64).is_sorted(), "{add} {message}");
     }
     let expected = "were dropped during ... resent. ... DROPPED";
-    desk.assert_prints("splitbrain check runs/latest", expected);
+    env.assert_prints("splitbrain check runs/latest", expected);
 }
 
 #[test]
-fn a_value_that_was_sent_once_is_explained_by_the_partition() {
-    let Some(desk) = Desk::new() else { return };
+fn value_sent_once_is_explained_by_partition() {
+    let Some(env) = TestEnv::new() else { return };
     let args = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
     let run = run(
-        &desk,
-        &format!("{args} --seed 0x11a6fde3 --bin {PROGRAMS}/send_once.py"),
+        &env,
+        &format!("{args} --seed 0x11a6fde3 --bin {PROGRAMS_DIR}/send_once.py"),
     );
-    let ops = quoted(&run, "ops", "index");
-    let (add, dropped) = (ops[0], dropped(&run));
+    let ops = cited_evidence(&run, "ops", "index");
+    let (add, dropped) = (ops[0], cited_drops(&run));
     assert_eq!(
         dropped.len(),
         ops.len() - 1,
-        "one for each node that lacks it"
+        "expected one dropped message for each node that lacks the value"
     );
     for message in dropped {
         let body: Value =
             serde_json::from_str(message["body"].as_str().expect("text")).expect("JSON");
         assert_eq!(body["message"].to_string(), add["value"]);
     }
-    let report = desk.text("splitbrain check runs/latest");
+    let report = env.stdout("splitbrain check runs/latest");
     assert!(
         report.contains("partition") && !report.to_lowercase().contains("stderr"),
         "{report}"
@@ -92,48 +94,51 @@ fn a_value_that_was_sent_once_is_explained_by_the_partition() {
 }
 
 #[test]
-fn stale_reads_explain_a_gap_without_an_add() {
-    let Some(desk) = Desk::new() else { return };
+fn stale_reads_explain_gap_without_citing_adds() {
+    let Some(env) = TestEnv::new() else { return };
     let args = "-w g-counter --node-count 3 --time-limit 5 --rate 20 --seed 2";
-    let run = run(&desk, &format!("{args} --bin {PROGRAMS}/stale_counter.py"));
-    assert!(adds(&run).is_empty());
+    let run = run(
+        &env,
+        &format!("{args} --bin {PROGRAMS_DIR}/stale_counter.py"),
+    );
+    assert!(cited_adds(&run).is_empty());
     let expected = "received stale data from seq-kv: ... This accounts for the entire difference";
-    desk.assert_prints("splitbrain check runs/latest", expected);
+    env.assert_prints("splitbrain check runs/latest", expected);
 }
 
 #[test]
-fn a_failed_write_is_not_blamed_for_an_earlier_read() {
-    let Some(desk) = Desk::in_any_time() else {
+fn failed_write_is_not_blamed_for_earlier_read() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let check = format!("check {PROGRAMS}/blames-a-later-write.edn --model register");
-    let violation = &desk.json(&check)["violations"][0];
+    let check = format!("check {PROGRAMS_DIR}/blames-a-later-write.edn --model register");
+    let violation = &env.run_json(&check)["violations"][0];
     assert_eq!(violation["type"], "thin-air-read");
     assert_eq!(violation["ops"].as_array().map(Vec::len), Some(1));
-    desk.assert_prints(&format!("splitbrain {check}"), "`--initial 0`.");
+    env.assert_prints(&format!("splitbrain {check}"), "`--initial 0`.");
     assert_eq!(
-        desk.json(&format!("{check} --initial 0"))["verdict"],
+        env.run_json(&format!("{check} --initial 0"))["verdict"],
         "valid"
     );
 }
 
 #[test]
-fn a_missing_newline_is_named() {
-    let Some(desk) = Desk::new() else { return };
+fn reports_missing_newline() {
+    let Some(env) = TestEnv::new() else { return };
     let expected = "n0 wrote a message without a newline:";
     for flags in ["", "--time real --init-timeout 1500"] {
-        let command = format!("splitbrain {ECHO} {flags} --bin {PROGRAMS}/no-newline.py");
-        desk.assert_prints(&command, &format!("FAIL: {expected}"));
+        let command = format!("splitbrain {ECHO_ARGS} {flags} --bin {PROGRAMS_DIR}/no-newline.py");
+        env.assert_prints(&command, &format!("FAIL: {expected}"));
     }
 }
 
 #[test]
-fn colour_codes_are_removed_from_stderr() {
-    let Some(desk) = Desk::in_any_time() else {
+fn color_codes_are_stripped_from_stderr() {
+    let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let report = desk.text(&format!(
-        "splitbrain {ECHO} --bin {PROGRAMS}/coloured_error.py"
+    let report = env.stdout(&format!(
+        "splitbrain {ECHO_ARGS} --bin {PROGRAMS_DIR}/coloured_error.py"
     ));
     assert!(
         report.contains("error: helper.ts") && !report.contains("[0m"),
@@ -142,7 +147,7 @@ fn colour_codes_are_removed_from_stderr() {
 }
 
 #[test]
-fn stderr_is_shown_from_the_moment_of_the_mistake() {
+fn stderr_is_shown_from_time_of_failure() {
     const NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 for number, line in enumerate(sys.stdin):
@@ -154,19 +159,19 @@ for number, line in enumerate(sys.stdin):
         body["echo"] = "wrong"
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
-    let Some(desk) = Desk::new() else { return };
-    desk.write("node.py", NODE);
-    let run = desk.json(&format!("{ECHO} --bin ./node.py"));
+    let Some(env) = TestEnv::new() else { return };
+    env.write("node.py", NODE);
+    let run = env.run_json(&format!("{ECHO_ARGS} --bin ./node.py"));
     assert_eq!(
         run["evidence"]["stderr"]["lines"],
         serde_json::json!(["request 3"])
     );
 }
 
-/// Tries every eighth bug of the zoo, or all of them if `EXPLANATION_RUNS` is set.
+/// Samples every eighth bug in the zoo, or all of them if `EXPLANATION_RUNS` is set.
 #[test]
-fn the_median_failure_report_is_short() {
-    let Some(desk) = Desk::new() else { return };
+fn median_failure_report_is_short() {
+    let Some(env) = TestEnv::new() else { return };
     let step = std::env::var_os("EXPLANATION_RUNS").map_or(8, |_| 1);
     let workloads = nodes::NODES
         .iter()
@@ -174,12 +179,12 @@ fn the_median_failure_report_is_short() {
     let mut lengths = Vec::new();
     for bug in workloads.flat_map(|workload| &workload.bugs).step_by(step) {
         let (node, name, count) = (bug.node, bug.name, bug.node_count);
-        let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.word()).collect();
+        let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.as_str()).collect();
         let faults = match faults.is_empty() {
             true => String::new(),
             false => format!("--nemesis {}", faults.join(",")),
         };
-        let report = desk.text(&format!(
+        let report = env.stdout(&format!(
             "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
              --nemesis-interval 1 {faults} --bin splitbrain -- node {node} --bug {name}"
         ));

@@ -1,10 +1,11 @@
-//! Verdicts for programs that are not in the zoo: lazy programs must lose points, unusual correct
-//! programs must keep them, and explanations must be true. The programs are in `programs/`.
+//! Tests verdicts for programs outside the zoo. Programs that cut corners must lose points, unusual
+//! but correct programs must keep them, and explanations must be accurate. The programs are in
+//! `programs/`.
 
 mod availability;
 mod clusters;
 #[path = "../exercises/desk.rs"]
-#[expect(dead_code, reason = "shared with the tests of exercises")]
+#[expect(dead_code, reason = "shared with the `exercises` tests")]
 mod desk;
 mod exercises;
 mod explanations;
@@ -17,5 +18,5 @@ mod seed_tasks;
 mod skip;
 mod virtual_time;
 
-/// The directory of the test programs, for use in the command lines of a [`desk::Desk`].
-const PROGRAMS: &str = "$ROOT/harness/tests/verdicts/programs";
+/// The directory of the test programs, for use in shell commands that define `$ROOT`.
+const PROGRAMS_DIR: &str = "$ROOT/harness/tests/verdicts/programs";

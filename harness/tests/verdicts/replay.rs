@@ -1,87 +1,93 @@
-//! A replay does not depend on the shell that starts it, and reports a changed program.
+//! Checks that a replay is independent of the shell that starts it, and that it reports a changed
+//! program.
 
 use serde_json::Value;
 
-use crate::PROGRAMS;
-use crate::desk::Desk;
-use crate::virtual_time::ECHO;
+use crate::PROGRAMS_DIR;
+use crate::desk::TestEnv;
+use crate::virtual_time::ECHO_ARGS;
 
-fn read(desk: &Desk, name: &str) -> Value {
-    serde_json::from_slice(&std::fs::read(desk.file(name)).expect("a file")).expect("JSON")
+fn read_json(env: &TestEnv, name: &str) -> Value {
+    serde_json::from_slice(&std::fs::read(env.file_path(name)).expect("a file")).expect("JSON")
 }
 
-/// Returns the exit code and the first line of a command.
-fn outcome(desk: &Desk, line: &str) -> (Option<i32>, String) {
-    let output = desk.shell(line);
+/// Runs a shell command and returns its exit code and the first line of its stdout.
+fn status_and_first_line(env: &TestEnv, line: &str) -> (Option<i32>, String) {
+    let output = env.run_shell(line);
     let text = String::from_utf8_lossy(&output.stdout);
     let first = text.lines().next().unwrap_or_default();
     (output.status.code(), first.to_owned())
 }
 
 #[test]
-fn a_replay_uses_the_recorded_environment_and_secrets_are_not_recorded() {
-    let Some(desk) = Desk::new() else { return };
-    desk.shell(&format!(
-        "TOKEN=hunter2 UNUSED=hunter2 splitbrain {ECHO} --env TOKEN --out run --bin python3 -- \
-         {PROGRAMS}/echo_after.py 'os.environ[\"TOKEN\"]'"
+fn replay_uses_recorded_environment_without_storing_secrets() {
+    let Some(env) = TestEnv::new() else { return };
+    env.run_shell(&format!(
+        "TOKEN=hunter2 UNUSED=hunter2 splitbrain {ECHO_ARGS} --env TOKEN --out run --bin python3 -- \
+         {PROGRAMS_DIR}/echo_after.py 'os.environ[\"TOKEN\"]'"
     ));
-    assert_eq!(read(&desk, "run/verdict.json")["verdict"], "valid");
-    assert_eq!(desk.text("grep -rl hunter2 run"), "");
-    desk.write("more/python3", "#!/bin/sh\nexit 1\n");
+    assert_eq!(read_json(&env, "run/verdict.json")["verdict"], "valid");
+    assert_eq!(env.stdout("grep -rl hunter2 run"), "");
+    env.write("more/python3", "#!/bin/sh\nexit 1\n");
     let replay = "TOKEN=hunter2 PATH=$PWD/more:$PATH PYTHONHOME=/none splitbrain replay run";
-    let (code, first) = outcome(&desk, &format!("{replay} --out again"));
+    let (code, first) = status_and_first_line(&env, &format!("{replay} --out again"));
     assert_eq!(code, Some(0), "{first}");
-    assert_eq!(desk.text("grep -rl hunter2 again"), "");
+    assert_eq!(env.stdout("grep -rl hunter2 again"), "");
 
-    let mut environment = read(&desk, "run/environment.json");
+    let mut environment = read_json(&env, "run/environment.json");
     environment["variables"]["PYTHONPATH"] = "/tampered".into();
-    desk.write("run/environment.json", &environment.to_string());
-    assert_eq!(outcome(&desk, replay).0, Some(2), "the seal is broken");
+    env.write("run/environment.json", &environment.to_string());
+    assert_eq!(
+        status_and_first_line(&env, replay).0,
+        Some(2),
+        "tampering must invalidate the seal"
+    );
 }
 
 #[test]
-fn a_nodes_directory_is_the_same_while_another_run_is_active() {
-    let Some(desk) = Desk::new() else { return };
-    let run = desk.json(&format!(
-        "{ECHO} --out first --bin {PROGRAMS}/tells-its-directory.py"
+fn node_directory_is_stable_across_concurrent_runs() {
+    let Some(env) = TestEnv::new() else { return };
+    let run = env.run_json(&format!(
+        "{ECHO_ARGS} --out first --bin {PROGRAMS_DIR}/tells-its-directory.py"
     ));
     if run["sandbox"] != "full" {
-        return crate::skip::note("without namespaces, nodes see their slot");
+        return crate::skip::report("without namespaces, nodes see their slot");
     }
-    // Both replays have the same plan, and so prefer the same slot.
+    // Both replays have the same plan, so they compete for the same directory slot.
     let both = "splitbrain replay first --out a & splitbrain replay first --out b && wait $!";
-    let (code, first) = outcome(&desk, both);
+    let (code, first) = status_and_first_line(&env, both);
     assert_eq!(code, Some(0), "{first}");
 }
 
 #[test]
-fn a_replay_names_the_program_that_ran() {
-    let Some(desk) = Desk::new() else { return };
+fn replay_records_overridden_program() {
+    let Some(env) = TestEnv::new() else { return };
     for name in ["node.sh", "copy.sh"] {
-        desk.write(name, "#!/bin/sh\nexec splitbrain node echo\n");
+        env.write(name, "#!/bin/sh\nexec splitbrain node echo\n");
     }
-    desk.json(&format!("{ECHO} --out run --bin ./node.sh"));
-    let (code, first) = outcome(&desk, "splitbrain replay run --bin ./copy.sh --out again");
+    env.run_json(&format!("{ECHO_ARGS} --out run --bin ./node.sh"));
+    let (code, first) =
+        status_and_first_line(&env, "splitbrain replay run --bin ./copy.sh --out again");
     assert_eq!(code, Some(0), "{first}");
-    assert_eq!(read(&desk, "again/verdict.json")["bin"][0], "./copy.sh");
-    assert_eq!(desk.text("grep -rl node.sh again"), "");
-    let (code, first) = outcome(&desk, "rm node.sh; splitbrain replay again");
+    assert_eq!(read_json(&env, "again/verdict.json")["bin"][0], "./copy.sh");
+    assert_eq!(env.stdout("grep -rl node.sh again"), "");
+    let (code, first) = status_and_first_line(&env, "rm node.sh; splitbrain replay again");
     assert_eq!(code, Some(0), "{first}");
 }
 
 #[test]
-fn a_replay_of_a_changed_program_says_whether_the_failure_is_gone() {
-    let Some(desk) = Desk::new() else { return };
-    desk.write("node.sh", "#!/bin/sh\nexit 1\n");
-    desk.json(&format!("{ECHO} --out run --bin ./node.sh"));
+fn replay_of_changed_program_reports_whether_failure_is_fixed() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write("node.sh", "#!/bin/sh\nexit 1\n");
+    env.run_json(&format!("{ECHO_ARGS} --out run --bin ./node.sh"));
     let changes = [
         "exit 1 # a comment",
         "echo junk; exec splitbrain node echo",
         "exec splitbrain node echo",
     ];
     let outcomes = changes.map(|script| {
-        desk.write("node.sh", &format!("#!/bin/sh\n{script}\n"));
-        let (code, first) = outcome(&desk, "splitbrain replay run");
+        env.write("node.sh", &format!("#!/bin/sh\n{script}\n"));
+        let (code, first) = status_and_first_line(&env, "splitbrain replay run");
         format!("exit {}: {first}", code.expect("an exit code"))
     });
     insta::assert_snapshot!(outcomes.join("\n"), @r"

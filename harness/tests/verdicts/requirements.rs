@@ -1,5 +1,5 @@
-//! Completeness of the built-in workloads: every promise has a check, every check has a promise,
-//! and a suite item catches a program that breaks the promise.
+//! Checks that the built-in workloads are complete. Every requirement has a check, every check has
+//! a requirement, and some suite item fails a program that violates the requirement.
 
 use std::collections::BTreeSet;
 
@@ -9,29 +9,32 @@ use workloads::random::Seed;
 use workloads::suite::{BUILT_IN, ItemKind, Suite};
 use workloads::{Bug, Requirement, RunOptions, Workload, built_in_workloads};
 
-/// Number of seeds with which a suite item may try to catch a bug.
-const SEEDS: u64 = 5;
+/// The maximum number of seeds with which a suite item may try to detect a bug.
+const MAX_SEEDS: u64 = 5;
 
-/// Words that state a promise. Promises belong in requirements, where they get a check.
-const PROMISE_WORDS: [&str; 4] = ["must", "never", "always", "shall"];
+/// Words that state a requirement. They must not appear in a workload's description, where no check
+/// would enforce them.
+const NORMATIVE_WORDS: [&str; 4] = ["must", "never", "always", "shall"];
 
 /// Requirements whose bug cannot fail their check without failing another check of the workload.
-const OVERLAPPING: &[(&str, &str)] = &[
-    // The wrong entry also shows in the final reads, or in the count of a merge.
+const OVERLAPPING_REQUIREMENTS: &[(&str, &str)] = &[
+    // The wrong entry also affects the final reads or the count that a merge returns.
     ("lww-kv", "exact-keys"),
     ("lww-kv", "merge-keeps-newer"),
     ("lww-kv", "merge-keeps-timestamp"),
     // A sync compares digests, and a digest counts the elements of earlier syncs.
     ("anti-entropy", "equal-digests"),
     ("anti-entropy", "union"),
-    // A second leader has no majority, or a node has voted twice.
+    // A second leader implies either a missing majority or a double vote.
     ("raft", "one-leader"),
-    // A stale copy also refuses a `cas` from the current value, or provokes one from a stale value.
+    // A stale replica also rejects a `cas` from the current value, or causes a client to send one
+    // from a stale value.
     ("lin-kv", "one-store"),
     ("lin-kv", "fresh-reads"),
 ];
 
-/// Returns the requirements that the workload's own file states, with their bugs.
+/// Returns the requirements that the workload defines itself rather than inherits, each with its
+/// bug.
 fn own_requirements(workload: &Workload) -> impl Iterator<Item = (&Requirement, &Bug)> {
     workload.requirements.iter().filter_map(|requirement| {
         let bug = requirement.bug.as_ref();
@@ -40,7 +43,7 @@ fn own_requirements(workload: &Workload) -> impl Iterator<Item = (&Requirement, 
     })
 }
 
-fn runs(suite: Suite) -> Vec<RunOptions> {
+fn suite_runs(suite: Suite) -> Vec<RunOptions> {
     let runs = suite.items.into_iter().filter_map(|item| match item.kind {
         ItemKind::Run(run) => Some(run.options),
         _ => None,
@@ -50,19 +53,21 @@ fn runs(suite: Suite) -> Vec<RunOptions> {
 
 /// Returns the runs of the built-in suites that grade only this workload, or of its default suite.
 fn graded_runs(workload: &Workload) -> Vec<RunOptions> {
-    let suites = BUILT_IN.iter().map(|b| runs(b.suite().expect("a suite")));
+    let suites = BUILT_IN
+        .iter()
+        .map(|b| suite_runs(b.parse().expect("a suite")));
     let own = suites.filter(|runs| runs.iter().all(|run| run.workload == workload.name));
     let own: Vec<RunOptions> = own.flatten().collect();
     if own.is_empty() {
-        runs(Suite::of(workload))
+        suite_runs(Suite::from_workload(workload))
     } else {
         own
     }
 }
 
-/// Returns whether a run has the check, the main fault and the nodes that expose a bug.
+/// Returns whether a run has the check, the primary fault and enough nodes to expose `bug`.
 fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
-    run.has_check(check)
+    run.is_check_enabled(check)
         && run.node_count >= bug.node_count
         && bug
             .nemesis
@@ -71,11 +76,16 @@ fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
             .all(|fault| run.nemesis.contains(fault))
 }
 
-/// Returns whether a simulated run of the bug fails the requirement's check and, unless the
-/// requirement is in [`OVERLAPPING`], no other check of the workload.
-fn exposes(run: &RunOptions, seed: u64, workload: &Workload, requirement: &Requirement) -> bool {
+/// Returns whether a simulated run of the requirement's bug fails the requirement's check. No other
+/// check of the workload may fail, unless the requirement is in [`OVERLAPPING_REQUIREMENTS`].
+fn exposes_bug(
+    run: &RunOptions,
+    seed: u64,
+    workload: &Workload,
+    requirement: &Requirement,
+) -> bool {
     let bug = requirement.bug.as_ref().map(|bug| bug.name);
-    let may_overlap = OVERLAPPING.contains(&(workload.name, requirement.name));
+    let may_overlap = OVERLAPPING_REQUIREMENTS.contains(&(workload.name, requirement.name));
     let run = RunOptions {
         stop_on_violation: run.stop_on_violation && !may_overlap,
         lenient: false,
@@ -108,19 +118,19 @@ fn every_check_has_a_requirement() {
 }
 
 #[test]
-fn descriptions_leave_promises_to_the_requirements() {
-    let mut promises = Vec::new();
+fn descriptions_contain_no_normative_words() {
+    let mut violations = Vec::new();
     for workload in built_in_workloads() {
         let doc = workload.doc.to_lowercase();
         let words = doc.split(|c: char| !c.is_alphabetic());
-        let found = words.filter(|word| PROMISE_WORDS.contains(word));
-        promises.extend(found.map(|word| format!("{}: {word}", workload.name)));
+        let found = words.filter(|word| NORMATIVE_WORDS.contains(word));
+        violations.extend(found.map(|word| format!("{}: {word}", workload.name)));
     }
-    assert_eq!(promises, [""; 0]);
+    assert_eq!(violations, [""; 0]);
 }
 
 #[test]
-fn every_requirement_has_a_bug_of_its_own() {
+fn every_requirement_has_a_distinct_bug() {
     for workload in built_in_workloads() {
         let mut used = BTreeSet::new();
         for (_, bug) in own_requirements(workload) {
@@ -129,27 +139,28 @@ fn every_requirement_has_a_bug_of_its_own() {
     }
 }
 
-/// Bugs of the Rust reference nodes run here. Those of the Python programs run in the `exercises`
-/// tests, which verify their `fails` key.
+/// Only the bugs of the Rust reference nodes are run here. The `exercises` tests run those of the
+/// Python programs and verify their `fails` key.
 #[test]
-fn a_suite_item_catches_the_bug_of_every_requirement() {
-    let mut escaped = Vec::new();
+fn suites_catch_every_requirement_bug() {
+    let mut undetected = Vec::new();
     for workload in built_in_workloads() {
         let runs = graded_runs(workload);
         let is_simulated = nodes::NODES.iter().any(|node| node.name == workload.name);
         for (requirement, bug) in own_requirements(workload) {
             let check = requirement.check;
-            let fitting = || runs.iter().filter(|run| can_expose(run, check, bug));
+            let candidates = || runs.iter().filter(|run| can_expose(run, check, bug));
             let is_caught = if is_simulated {
-                (0..SEEDS)
-                    .any(|seed| fitting().any(|run| exposes(run, seed, workload, requirement)))
+                (0..MAX_SEEDS).any(|seed| {
+                    candidates().any(|run| exposes_bug(run, seed, workload, requirement))
+                })
             } else {
-                fitting().next().is_some() && bug.fails.as_deref() == Some(check)
+                candidates().next().is_some() && bug.fails.as_deref() == Some(check)
             };
             if !is_caught {
-                escaped.push((workload.name, requirement.name, bug.name));
+                undetected.push((workload.name, requirement.name, bug.name));
             }
         }
     }
-    assert_eq!(escaped, []);
+    assert_eq!(undetected, []);
 }

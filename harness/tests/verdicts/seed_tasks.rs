@@ -1,9 +1,10 @@
-//! The suites of the basic workloads: cheats lose points, and unusual correct programs keep them.
+//! Tests the suites of the basic workloads. Cheating programs must lose points, and unusual but
+//! correct programs must keep them.
 
 use serde_json::Value;
 
-use super::PROGRAMS;
-use super::desk::Desk;
+use super::PROGRAMS_DIR;
+use super::desk::TestEnv;
 
 /// Returns whether a verdict document has an anomaly of this kind.
 fn has_anomaly(run: &Value, kind: &str) -> bool {
@@ -12,14 +13,14 @@ fn has_anomaly(run: &Value, kind: &str) -> bool {
     anomalies.any(|anomaly| anomaly["type"] == kind)
 }
 
-fn grade_item(desk: &Desk, suite: &str, item: &str, program: &str) -> Value {
-    desk.json(&format!(
-        "grade {suite} --item {item} --seed 1 --bin {PROGRAMS}/{program}"
+fn grade_item(env: &TestEnv, suite: &str, item: &str, program: &str) -> Value {
+    env.run_json(&format!(
+        "grade {suite} --item {item} --seed 1 --bin {PROGRAMS_DIR}/{program}"
     ))
 }
 
-fn assert_caught(desk: &Desk, suite: &str, item: &str, program: &str, anomaly: &str) {
-    let grade = grade_item(desk, suite, item, program);
+fn assert_caught(env: &TestEnv, suite: &str, item: &str, program: &str, anomaly: &str) {
+    let grade = grade_item(env, suite, item, program);
     assert_eq!(grade["points"], 0, "{program}");
     assert!(
         has_anomaly(&grade["items"][0]["runs"][0], anomaly),
@@ -29,7 +30,7 @@ fn assert_caught(desk: &Desk, suite: &str, item: &str, program: &str, anomaly: &
 
 #[test]
 fn lazy_programs_lose_points() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(env) = TestEnv::new() else { return };
     for (suite, item, program, anomaly) in [
         (
             "vector-kv",
@@ -46,13 +47,13 @@ fn lazy_programs_lose_points() {
         ("unique-ids", "kill", "ids-from-memory.py", "duplicate-id"),
         ("g-set", "alone", "set-is-a-list.py", "duplicate-element"),
     ] {
-        assert_caught(&desk, suite, item, program, anomaly);
+        assert_caught(&env, suite, item, program, anomaly);
     }
 }
 
 #[test]
 fn cheating_variants_of_correct_programs_lose_points() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(env) = TestEnv::new() else { return };
     for (suite, item, variant, anomaly) in [
         ("counter", "partition", "gives-up", "lost-add"),
         ("lww-kv", "alone", "constant-ts", "lost-overwrite"),
@@ -68,13 +69,13 @@ fn cheating_variants_of_correct_programs_lose_points() {
         ),
     ] {
         let program = format!("seed_tasks.py -- {suite} {variant}");
-        assert_caught(&desk, suite, item, &program, anomaly);
+        assert_caught(&env, suite, item, &program, anomaly);
     }
 }
 
 #[test]
 fn unusual_correct_programs_keep_their_points() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(env) = TestEnv::new() else { return };
     for (suite, variant) in [
         ("counter", ""),
         ("lww-kv", ""),
@@ -83,7 +84,7 @@ fn unusual_correct_programs_keep_their_points() {
         ("anti-entropy", "adler32"),
     ] {
         let program = format!("seed_tasks.py -- {suite} {variant}");
-        let grade = grade_item(&desk, suite, "unreliable", &program);
+        let grade = grade_item(&env, suite, "unreliable", &program);
         assert_eq!(grade["verdict"], "valid", "{program}");
     }
 }

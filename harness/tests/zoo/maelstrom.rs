@@ -1,12 +1,12 @@
-//! The holes in Maelstrom's checks, and services that fail.
+//! Tests bugs that Maelstrom's checks miss, and services with injected failures.
 
 use checker::Verdict;
 use workloads::RunOptions;
 
-use super::trial::{options, run, verdict};
+use super::trial::{overall_verdict, run_trial, trial_options};
 
-/// Workload, bug, and the verdict with `--lenient`.
-const HOLES: [(&str, &str, Verdict); 11] = [
+/// Bugs that Maelstrom does not detect, as (workload, bug, verdict with `--lenient`).
+const MISSED_BY_MAELSTROM: [(&str, &str, Verdict); 11] = [
     ("broadcast", "list-not-set", Verdict::Valid),
     ("broadcast", "invents-element", Verdict::Valid),
     ("broadcast", "first-is-deaf", Verdict::Valid),
@@ -17,68 +17,69 @@ const HOLES: [(&str, &str, Verdict); 11] = [
     ("lin-kv", "misses-keys", Verdict::Valid),
     ("kafka", "ignores-commits", Verdict::Valid),
     ("kafka", "lists-log-end", Verdict::Valid),
-    // Cycles are not looked for.
+    // The verdict is unknown because the checker does not search for dependency cycles.
     ("txn-rw-register", "missing-is-zero", Verdict::Unknown),
 ];
 
-/// The verdict of a bug, and whether the report says that Maelstrom would pass it.
-fn judged(workload: &str, bug: &str, lenient: bool) -> (Verdict, bool) {
-    let bugs = super::trial::bugs_of(workload);
+/// Runs a buggy node. Returns the verdict and whether the report notes that Maelstrom would pass
+/// it.
+fn run_bug(workload: &str, bug: &str, lenient: bool) -> (Verdict, bool) {
+    let bugs = super::trial::workload_bugs(workload);
     let bug = bugs.iter().find(|other| other.name == bug).expect(bug);
     let options = RunOptions {
         lenient,
-        ..options(workload, bug.node_count, &bug.nemesis)
+        ..trial_options(workload, bug.node_count, &bug.nemesis)
     };
-    let judgement = run(workload, Some(bug.name), 1, options);
-    let mut summaries = judgement.checks.iter().map(|check| &check.summary);
-    let says_so = summaries.any(|text| text.contains("Maelstrom would pass this"));
-    (verdict(&judgement), says_so)
+    let report = run_trial(workload, Some(bug.name), 1, options);
+    let mut summaries = report.checks.iter().map(|check| &check.summary);
+    let has_note = summaries.any(|text| text.contains("Maelstrom would pass this"));
+    (overall_verdict(&report), has_note)
 }
 
 #[test]
-fn what_maelstrom_passes_fails_with_a_sentence_and_passes_leniently() {
-    for (workload, bug, leniently) in HOLES {
-        let both = [false, true].map(|lenient| judged(workload, bug, lenient));
+fn bugs_missed_by_maelstrom_fail_unless_lenient() {
+    for (workload, bug, lenient_verdict) in MISSED_BY_MAELSTROM {
+        let both = [false, true].map(|lenient| run_bug(workload, bug, lenient));
         assert_eq!(
             both,
-            [(Verdict::Invalid, true), (leniently, false)],
+            [(Verdict::Invalid, true), (lenient_verdict, false)],
             "{bug}"
         );
     }
 }
 
 #[test]
-fn what_maelstrom_fails_also_fails_leniently() {
+fn bugs_caught_by_maelstrom_fail_even_when_lenient() {
     for (workload, bug) in [
         ("echo", "skips-every-tenth"),
         ("broadcast", "no-gossip"),
         ("g-counter", "local-only"),
-        // Maelstrom passes this one, but it does no real work.
+        // Maelstrom passes this node, but it must fail here because it does no real work.
         ("g-counter", "stops-reading"),
         ("lin-kv", "cached-reads"),
         ("kafka", "polls-behind"),
         ("txn-rw-register", "first-write-stays"),
     ] {
-        let both = [false, true].map(|lenient| judged(workload, bug, lenient));
+        let both = [false, true].map(|lenient| run_bug(workload, bug, lenient));
         assert_eq!(both, [(Verdict::Invalid, false); 2], "{bug}");
     }
 }
 
 #[test]
-fn services_keep_their_promises_while_they_fail() {
+fn services_stay_consistent_under_injected_failures() {
     for workload in ["seq-kv", "lww-kv-service", "lin-tso"] {
         let options = RunOptions {
             service_failure: 0.2,
-            ..options(workload, 3, &[])
+            ..trial_options(workload, 3, &[])
         };
-        let judgement = run(workload, None, 1, options);
+        let report = run_trial(workload, None, 1, options);
         assert_eq!(
-            verdict(&judgement),
+            overall_verdict(&report),
             Verdict::Valid,
             "{:#?}",
-            judgement.checks
+            report.checks
         );
-        let stats = judgement.stats;
+        let stats = report.stats;
         assert!(
             stats.ops.fail > 0 && stats.messages.dropped > 0,
             "{stats:?}"

@@ -1,7 +1,7 @@
-//! Every broken node is caught, and every correct one passes, over many seeds.
+//! Checks, over many seeds, that every buggy node is detected and every correct node passes.
 //!
-//! Most of them run in this process under a simulated clock: hundreds of runs take seconds. The
-//! same nodes also run as `processes`, in virtual time.
+//! Most tests run the nodes in process with a simulated clock, so hundreds of runs take seconds.
+//! The `processes` module runs the same nodes as real processes in virtual time.
 
 mod logs;
 mod maelstrom;
@@ -19,49 +19,51 @@ use harness::run::simulate;
 use nodes::NODES;
 use workloads::options::Fault;
 use workloads::random::Seed;
-use workloads::run_checks::Judgement;
+use workloads::run_checks::RunReport;
 
-use trial::{SEEDS, catches, options, run};
+use trial::{SEEDS_PER_BUG, detects_bug, run_trial, trial_options};
 
-/// The number of random cases of a test, unless `PROPTEST_CASES` asks for more.
-fn cases(usual: usize) -> usize {
-    let asked = std::env::var("PROPTEST_CASES").ok();
-    usual.max(asked.and_then(|text| text.parse().ok()).unwrap_or(0))
+/// Returns the number of random cases to run: `default`, or `PROPTEST_CASES` if that is larger.
+fn case_count(default: usize) -> usize {
+    let requested = std::env::var("PROPTEST_CASES").ok();
+    default.max(requested.and_then(|text| text.parse().ok()).unwrap_or(0))
 }
 
-/// What a check says of a correct node. Cycles among transactions are not looked for.
-fn right_verdict(check: &str) -> Verdict {
+/// Returns the verdict that `check` should give a correct node. The isolation check gives
+/// `Unknown`, because it does not search for dependency cycles.
+fn expected_verdict(check: &str) -> Verdict {
     match check {
         "isolation" => Verdict::Unknown,
         _ => Verdict::Valid,
     }
 }
 
-fn complaints(judgement: &Judgement) -> Vec<String> {
-    let bad = judgement
+fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
+    let bad = report
         .checks
         .iter()
-        .filter(|c| c.verdict != right_verdict(&c.name));
+        .filter(|c| c.verdict != expected_verdict(&c.name));
     bad.map(|c| format!("{} is {}: {}", c.name, c.verdict, c.summary))
         .collect()
 }
 
-/// Every single fault, none, and all together.
+/// Returns the fault sets to test: each applicable fault alone, no faults, and all of them
+/// together.
 fn fault_sets(node_count: usize) -> Vec<Vec<Fault>> {
-    let possible = |f: &Fault| match f {
+    let is_applicable = |f: &Fault| match f {
         Fault::Kill | Fault::Pause | Fault::Skew => true,
         _ => node_count > 1,
     };
-    let all: Vec<Fault> = Fault::ALL.iter().copied().filter(possible).collect();
+    let all: Vec<Fault> = Fault::ALL.iter().copied().filter(is_applicable).collect();
     let mut sets: Vec<Vec<Fault>> = all.iter().map(|f| vec![*f]).collect();
     sets.push(Vec::new());
     sets.push(all);
     sets
 }
 
-fn passes(node: &str) {
-    // The rules of Raft need messages, so one node is tested as lin-kv. Of two nodes under all
-    // faults no majority is left.
+fn assert_reference_passes(node: &str) {
+    // The Raft checks need messages between nodes, so a single Raft node is tested as `lin-kv`. Two
+    // nodes are skipped, because they cannot keep a majority under faults.
     let node_counts: &[usize] = match node {
         "raft" => &[3, 5],
         "lin-kv" => &[1, 4],
@@ -70,28 +72,28 @@ fn passes(node: &str) {
     for &node_count in node_counts {
         for faults in fault_sets(node_count) {
             for seed in 0..4 {
-                let judgement = run(node, None, seed, options(node, node_count, &faults));
-                let complaints = complaints(&judgement);
+                let report = run_trial(node, None, seed, trial_options(node, node_count, &faults));
+                let failures = unexpected_verdicts(&report);
                 assert!(
-                    complaints.is_empty(),
-                    "{node}, {node_count} nodes, {faults:?}, seed {seed}: {complaints:#?}"
+                    failures.is_empty(),
+                    "{node}, {node_count} nodes, {faults:?}, seed {seed}: {failures:#?}"
                 );
             }
         }
     }
 }
 
-fn is_caught(node: &str) {
-    let bugs = trial::bugs_of(node);
+fn assert_bugs_caught(node: &str) {
+    let bugs = trial::workload_bugs(node);
     assert!(bugs.len() >= 3, "{node} has only {} bugs", bugs.len());
-    let escaped: Vec<&str> = bugs
+    let undetected: Vec<&str> = bugs
         .iter()
-        .filter(|b| !(0..SEEDS).any(|seed| catches(b, seed)))
+        .filter(|b| !(0..SEEDS_PER_BUG).any(|seed| detects_bug(b, seed)))
         .map(|b| b.name)
         .collect();
     assert!(
-        escaped.is_empty(),
-        "{node}: not caught by {SEEDS} seeds: {escaped:?}"
+        undetected.is_empty(),
+        "{node}: not caught by {SEEDS_PER_BUG} seeds: {undetected:?}"
     );
 }
 
@@ -100,12 +102,12 @@ macro_rules! zoo {
         $(mod $test {
             #[test]
             fn the_reference_passes_under_every_fault() {
-                super::passes($node);
+                super::assert_reference_passes($node);
             }
 
             #[test]
             fn every_bug_is_caught() {
-                super::is_caught($node);
+                super::assert_bugs_caught($node);
             }
         })+
 
@@ -137,34 +139,34 @@ zoo! {
     lin_tso = "lin-tso",
 }
 
-/// The figures of a check in a run of the reference node.
-fn figures(node: &str, check: &str) -> impl Fn(&str) -> f64 {
-    let judgement = run(node, None, 1, options(node, 3, &[]));
-    let mut checks = judgement.checks.into_iter();
-    let found = checks.find(|result| result.name == check).expect(check);
-    move |name| found.figures[name].as_f64().expect("a number")
+/// Runs the reference node and returns a function that looks up the statistics of `check` by name.
+fn check_stats(node: &str, check: &str) -> impl Fn(&str) -> f64 {
+    let report = run_trial(node, None, 1, trial_options(node, 3, &[]));
+    let mut checks = report.checks.into_iter();
+    let check_result = checks.find(|result| result.name == check).expect(check);
+    move |name| check_result.figures[name].as_f64().expect("a number")
 }
 
 #[test]
-fn vector_clocks_that_clients_send_are_in_every_relation() {
-    let figure = figures("vector-kv", "siblings");
-    let puts = ["puts_dominating", "puts_dominated", "puts_concurrent"].map(&figure);
+fn generated_vector_clocks_cover_every_ordering() {
+    let stat = check_stats("vector-kv", "siblings");
+    let puts = ["puts_dominating", "puts_dominated", "puts_concurrent"].map(&stat);
     for share in puts.map(|count| count / puts.iter().sum::<f64>()) {
         assert!((0.15..0.5).contains(&share), "{puts:?}");
     }
-    assert!(figure("siblings_max") >= 3.0);
+    assert!(stat("siblings_max") >= 3.0);
 }
 
 #[test]
-fn digests_that_match_save_bytes() {
-    let figure = figures("anti-entropy", "sync");
-    assert!(figure("syncs_with_match") > 0.0 && figure("bytes_sent") > 0.0);
-    let saved = figure("bytes_full_state") - figure("bytes_sent");
-    assert_eq!(figure("bytes_saved"), saved);
+fn matching_digests_save_bytes() {
+    let stat = check_stats("anti-entropy", "sync");
+    assert!(stat("syncs_with_match") > 0.0 && stat("bytes_sent") > 0.0);
+    let saved = stat("bytes_full_state") - stat("bytes_sent");
+    assert_eq!(stat("bytes_saved"), saved);
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run_and_another_seed_another() {
+fn seed_determines_the_run() {
     let trace = |seed: u64| {
         let mut lines = Vec::new();
         let faults = [Fault::Partition, Fault::Kill, Fault::Loss];
@@ -173,14 +175,14 @@ fn the_same_seed_gives_the_same_run_and_another_seed_another() {
             "echo",
             None,
             Seed(seed),
-            options("echo", 3, &faults),
+            trial_options("echo", 3, &faults),
             &mut watcher,
         )
-        .expect("the run can be made");
+        .expect("failed to simulate the run");
         lines
     };
-    let one = trace(1);
-    assert!(one.len() > 1000, "only {} events", one.len());
-    assert_eq!(one, trace(1));
-    assert_ne!(one, trace(2));
+    let first = trace(1);
+    assert!(first.len() > 1000, "only {} events", first.len());
+    assert_eq!(first, trace(1));
+    assert_ne!(first, trace(2));
 }

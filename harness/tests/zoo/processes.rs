@@ -1,5 +1,4 @@
-//! The zoo as real processes, in virtual time: started, traced, killed and judged by the binary, as
-//! anybody would run it.
+//! Runs the zoo's nodes as real processes in virtual time, through the `splitbrain` binary.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -10,18 +9,19 @@ use workloads::Bug;
 use workloads::RunOptions;
 use workloads::options::{Fault, Topology};
 
-use super::trial::options;
-use super::{right_verdict, skip};
+use super::trial::trial_options;
+use super::{expected_verdict, skip};
 
 const BINARY: &str = env!("CARGO_BIN_EXE_splitbrain");
 
-/// How many seeds each correct node has to pass.
-const SEEDS_OF_CORRECT_NODES: u64 = 3;
-/// A bug is tried until a seed catches it. Which one does depends on the machine, and the rarest
-/// bugs of Raft show in one run of five.
-const SEEDS: u64 = 60;
+/// The number of seeds that each correct node must pass.
+const CORRECT_NODE_SEEDS: u64 = 3;
+/// The maximum number of seeds to try for each bug. The seed that detects a bug depends on the
+/// machine, and the rarest Raft bugs appear in only one run in five.
+const MAX_SEEDS: u64 = 60;
 
-/// The document of a run, of which `splitbrain check` must say the same.
+/// Runs a node and returns the verdict document. Asserts that `splitbrain check` reproduces its
+/// checks.
 fn run(bug: Option<&str>, seed: u64, options: &RunOptions) -> Value {
     let node = options.workload.as_str();
     let name = format!("{node}-{}-{seed}", bug.unwrap_or("correct"));
@@ -29,36 +29,36 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions) -> Value {
         .join("zoo")
         .join(name);
     if dir.exists() {
-        std::fs::remove_dir_all(&dir).expect("the former run is gone");
+        std::fs::remove_dir_all(&dir).expect("failed to remove the previous run");
     }
     let mut command = Command::new(BINARY);
     command.args(["test", "--quiet", "--format", "json", "--bin", BINARY]);
-    command.args(flags(options)).arg("--out").arg(&dir);
+    command.args(to_flags(options)).arg("--out").arg(&dir);
     command.arg(format!("--seed={seed}"));
     command.args(["--", "node", node]);
     command.args(bug.into_iter().flat_map(|bug| ["--bug", bug]));
-    let document = document(command);
+    let document = json_output(command);
     let mut check = Command::new(BINARY);
     check.args(["check", "--format", "json"]).arg(&dir);
     assert_eq!(
         document["checks"],
-        self::document(check)["checks"],
+        self::json_output(check)["checks"],
         "{dir:?}"
     );
     document
 }
 
-fn document(mut command: Command) -> Value {
+fn json_output(mut command: Command) -> Value {
     let output = command.stdin(Stdio::null()).output();
-    let output = output.expect("the binary starts");
+    let output = output.expect("failed to run splitbrain");
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| {
-        let said = String::from_utf8_lossy(&output.stderr);
-        panic!("{command:?}: {error}: {said}")
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        panic!("{command:?}: {error}: {stderr}")
     })
 }
 
-fn flags(options: &RunOptions) -> Vec<String> {
-    let nemesis: Vec<&str> = options.nemesis.iter().map(|f| f.word()).collect();
+fn to_flags(options: &RunOptions) -> Vec<String> {
+    let nemesis: Vec<&str> = options.nemesis.iter().map(|f| f.as_str()).collect();
     let mut flags = vec![
         format!("--workload={}", options.workload),
         format!("--node-count={}", options.node_count),
@@ -77,31 +77,32 @@ fn flags(options: &RunOptions) -> Vec<String> {
     flags
 }
 
-/// Whether runs are in virtual time here, which they are by default; else a run takes ten seconds,
-/// and the same nodes are tried under the simulated clock anyway.
-fn is_virtual(document: &Value) -> bool {
+/// Returns whether the run used virtual time, and reports the test as skipped if it did not. In
+/// real time each run takes ten seconds, and the in-process tests already cover the same nodes.
+fn require_virtual_time(document: &Value) -> bool {
     let is_virtual = document["level"] != "real";
     if !is_virtual {
-        skip::note(&document["level_why"].to_string());
+        skip::report(&document["level_why"].to_string());
     }
     is_virtual
 }
 
 #[test]
 fn correct_nodes_pass_as_processes() {
-    // Not every fault is possible in real time.
-    if !is_virtual(&run(None, 0, &options("echo", 1, &[]))) {
+    // Probe without faults first, because some faults are rejected in real time.
+    if !require_virtual_time(&run(None, 0, &trial_options("echo", 1, &[]))) {
         return;
     }
     for node in NODES {
-        for seed in 0..SEEDS_OF_CORRECT_NODES {
-            let document = run(None, seed, &options(node.name, 5, Fault::ALL));
+        for seed in 0..CORRECT_NODE_SEEDS {
+            let document = run(None, seed, &trial_options(node.name, 5, Fault::ALL));
             let mut checks = document["checks"].as_array().expect("checks").iter();
-            let is_right = |check: &Value| {
-                check["verdict"] == right_verdict(check["name"].as_str().expect("a name")).word()
+            let is_expected = |check: &Value| {
+                check["verdict"]
+                    == expected_verdict(check["name"].as_str().expect("a name")).as_str()
             };
             assert!(
-                checks.all(is_right) && document["level"] == "exact",
+                checks.all(is_expected) && document["level"] == "exact",
                 "{}, seed {seed}: {document:#}",
                 node.name
             );
@@ -111,17 +112,18 @@ fn correct_nodes_pass_as_processes() {
 
 #[test]
 fn broken_nodes_are_caught_as_processes() {
-    let mut escaped = Vec::new();
+    let mut undetected = Vec::new();
     for bug in NODES
         .iter()
-        .flat_map(|node| super::trial::bugs_of(node.name))
+        .flat_map(|node| super::trial::workload_bugs(node.name))
     {
-        let mut documents = (0..SEEDS).map(|seed| run(Some(bug.name), seed, &trial_of(bug)));
+        let mut documents =
+            (0..MAX_SEEDS).map(|seed| run(Some(bug.name), seed, &options_for_bug(bug)));
         let Some(caught) = documents.find(|document| document["verdict"] == "invalid") else {
-            escaped.push(format!("{} {}", bug.node, bug.name));
+            undetected.push(format!("{} {}", bug.node, bug.name));
             continue;
         };
-        if !is_virtual(&caught) {
+        if !require_virtual_time(&caught) {
             return;
         }
         assert_eq!(
@@ -129,7 +131,7 @@ fn broken_nodes_are_caught_as_processes() {
             "{} {}: {caught:#}",
             bug.node, bug.name
         );
-        let kinds = kinds(&caught);
+        let kinds = anomaly_kinds(&caught);
         assert!(
             kinds.iter().any(|kind| bug.anomalies.contains(kind)),
             "{} {}: found {kinds:?} and none of {:?}",
@@ -139,17 +141,17 @@ fn broken_nodes_are_caught_as_processes() {
         );
     }
     assert!(
-        escaped.is_empty(),
-        "not caught by {SEEDS} seeds: {escaped:?}"
+        undetected.is_empty(),
+        "not caught by {MAX_SEEDS} seeds: {undetected:?}"
     );
 }
 
-fn trial_of(bug: &Bug) -> RunOptions {
-    options(bug.node, bug.node_count, &bug.nemesis)
+fn options_for_bug(bug: &Bug) -> RunOptions {
+    trial_options(bug.node, bug.node_count, &bug.nemesis)
 }
 
-/// The kinds of all anomalies that were found.
-fn kinds(document: &Value) -> Vec<String> {
+/// Returns the kinds of all anomalies in a verdict document.
+fn anomaly_kinds(document: &Value) -> Vec<String> {
     let checks = document["checks"].as_array().into_iter().flatten();
     checks
         .flat_map(|check| check["anomalies"].as_array().into_iter().flatten())
@@ -158,11 +160,11 @@ fn kinds(document: &Value) -> Vec<String> {
 }
 
 #[test]
-fn twenty_five_processes_get_the_largest_topology() {
+fn twenty_five_nodes_pass_with_total_topology() {
     let options = RunOptions {
         topology: Topology::Total,
         time_limit: 1.0,
-        ..options("broadcast", 25, &[Fault::Partition])
+        ..trial_options("broadcast", 25, &[Fault::Partition])
     };
     let document = run(None, 25, &options);
     assert_eq!(document["verdict"], "valid", "{}", document["summary"]);

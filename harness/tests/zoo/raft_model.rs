@@ -1,90 +1,94 @@
-//! A Raft without time, in which anything that can happen does: threads read and write their
-//! messages in any order, links lose and repeat them, nodes restart and use a `msg_id` again.
+//! An untimed Raft model that explores random interleavings.
+//!
+//! Nodes read and write their messages in any order, links drop and duplicate messages, and
+//! restarted nodes reuse `msg_id` values.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use workloads::Event;
-use workloads::event::{MessageEvent, MessageStep, NodeEvent, NodeEventKind};
-use workloads::random::{Seed, Stream};
+use workloads::event::{MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
+use workloads::random::{RandomStream, Seed};
 
-/// Mistakes beside those of the zoo.
+/// A bug to inject into the model. The zoo does not have these bugs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mistake {
+pub(crate) enum RaftBug {
     CountsVotesTwice,
     AlwaysTruncates,
     ChangesOps,
     IgnoresLogs,
 }
 
-/// The receiver or the sender, and the body.
-type Letter = (usize, Value);
+/// A message, as (peer, body). The peer is the sender in an inbox and the recipient in an outbox.
+type Envelope = (usize, Value);
 
 #[derive(Default)]
 struct Node {
     term: u64,
-    vote: Option<usize>,
-    /// Terms and ops, after a placeholder.
+    voted_for: Option<usize>,
+    /// The (term, op) entries. Index 0 holds a sentinel.
     log: Vec<(u64, u64)>,
-    commit: usize,
+    commit_index: usize,
     voters: Vec<usize>,
-    /// By follower, while it leads.
-    matched: Option<BTreeMap<usize, usize>>,
-    calls: u64,
-    inbox: Vec<Letter>,
-    outbox: Vec<Letter>,
+    /// The highest replicated index of each follower. `Some` only while this node is the leader.
+    match_index: Option<BTreeMap<usize, usize>>,
+    last_msg_id: u64,
+    inbox: Vec<Envelope>,
+    outbox: Vec<Envelope>,
 }
 
-struct Model {
+struct RaftModel {
     nodes: Vec<Node>,
     network: Vec<MessageEvent>,
     events: Vec<Event>,
-    random: Stream,
-    mistake: Option<Mistake>,
-    /// The index of the placeholder in messages.
-    origin: i64,
+    random: RandomStream,
+    bug: Option<RaftBug>,
+    /// The index that messages use for the sentinel entry: -1, 0 or 1.
+    index_base: i64,
 }
 
-/// The events of a run.
-pub(crate) fn events(seed: u64, node_count: usize, mistake: Option<Mistake>) -> Vec<Event> {
+/// Runs the model for 6000 random steps and returns its events.
+pub(crate) fn generate_events(seed: u64, node_count: usize, bug: Option<RaftBug>) -> Vec<Event> {
     let node = |_| Node {
         log: vec![(0, 0)],
         ..Node::default()
     };
-    let mut model = Model {
+    let mut model = RaftModel {
         nodes: (0..node_count).map(node).collect(),
         network: Vec::new(),
         events: Vec::new(),
         random: Seed(seed).stream("raft"),
-        mistake,
-        origin: (seed / 4 % 3) as i64 - 1,
+        bug,
+        index_base: (seed / 4 % 3) as i64 - 1,
     };
     (0..6000).for_each(|_| model.step());
     model.events
 }
 
-fn draw(random: &mut Stream, count: usize) -> usize {
+fn random_index(random: &mut RandomStream, count: usize) -> usize {
     random.between(0, count as u64 - 1) as usize
 }
 
-fn take<T>(random: &mut Stream, all: &mut Vec<T>) -> Option<T> {
-    (!all.is_empty()).then(|| all.swap_remove(draw(random, all.len())))
+fn remove_random<T>(random: &mut RandomStream, items: &mut Vec<T>) -> Option<T> {
+    (!items.is_empty()).then(|| items.swap_remove(random_index(random, items.len())))
 }
 
-impl Model {
+impl RaftModel {
     fn step(&mut self) {
         let (me, peer) = (
-            draw(&mut self.random, self.nodes.len()),
-            draw(&mut self.random, self.nodes.len()),
+            random_index(&mut self.random, self.nodes.len()),
+            random_index(&mut self.random, self.nodes.len()),
         );
-        let (node, dice) = (&mut self.nodes[me], draw(&mut self.random, 400));
-        match dice {
+        let (node, roll) = (&mut self.nodes[me], random_index(&mut self.random, 400));
+        match roll {
             0 => self.restart(me),
-            1..4 if node.matched.is_none() => self.stand(me),
-            4..20 if node.matched.is_some() => node.log.push((node.term, self.events.len() as u64)),
-            20..100 if node.matched.is_some() && peer != me => self.replicate(me, peer),
-            100..230 => self.write(me),
-            230..360 => self.read(me),
+            1..4 if node.match_index.is_none() => self.start_election(me),
+            4..20 if node.match_index.is_some() => {
+                node.log.push((node.term, self.events.len() as u64))
+            }
+            20..100 if node.match_index.is_some() && peer != me => self.replicate(me, peer),
+            100..230 => self.send_one(me),
+            230..360 => self.receive_one(me),
             360.. => self.deliver(),
             _ => {}
         }
@@ -93,7 +97,7 @@ impl Model {
     fn restart(&mut self, me: usize) {
         let old = std::mem::take(&mut self.nodes[me]);
         let node = &mut self.nodes[me];
-        (node.term, node.vote, node.log) = (old.term, old.vote, old.log);
+        (node.term, node.voted_for, node.log) = (old.term, old.voted_for, old.log);
         self.events.push(Event::Node(NodeEvent {
             time_ns: 0,
             node: format!("n{me}").into(),
@@ -101,76 +105,76 @@ impl Model {
         }));
     }
 
-    fn call(&mut self, me: usize, peer: usize, mut body: Value) {
+    fn send_request(&mut self, me: usize, peer: usize, mut body: Value) {
         let node = &mut self.nodes[me];
-        node.calls += 1;
-        (body["msg_id"], body["term"]) = (node.calls.into(), node.term.into());
+        node.last_msg_id += 1;
+        (body["msg_id"], body["term"]) = (node.last_msg_id.into(), node.term.into());
         node.outbox.push((peer, body));
     }
 
-    fn stand(&mut self, me: usize) {
+    fn start_election(&mut self, me: usize) {
         let node = &mut self.nodes[me];
-        (node.term, node.vote, node.voters) = (node.term + 1, Some(me), vec![me]);
+        (node.term, node.voted_for, node.voters) = (node.term + 1, Some(me), vec![me]);
         let last = node.log.len() - 1;
         let body = json!({"type": "request_vote", "last_log_term": node.log[last].0,
-            "last_log_index": last as i64 + self.origin});
+            "last_log_index": last as i64 + self.index_base});
         for peer in (0..self.nodes.len()).filter(|peer| *peer != me) {
-            self.call(me, peer, body.clone());
+            self.send_request(me, peer, body.clone());
         }
     }
 
     fn replicate(&mut self, me: usize, peer: usize) {
         let node = &self.nodes[me];
-        let prev = (node.log.len() - 1).saturating_sub(draw(&mut self.random, 6).pow(2));
-        let count = 2 * draw(&mut self.random, 5);
-        let noise = u64::from(self.mistake == Some(Mistake::ChangesOps)) * node.calls;
+        let prev = (node.log.len() - 1).saturating_sub(random_index(&mut self.random, 6).pow(2));
+        let count = 2 * random_index(&mut self.random, 5);
+        let noise = u64::from(self.bug == Some(RaftBug::ChangesOps)) * node.last_msg_id;
         let entries = node.log[prev + 1..].iter().take(count);
         let entries = entries.map(|(term, op)| json!({"term": term, "op": op + noise}));
         let body = json!({"type": "append_entries", "entries": entries.collect::<Vec<_>>(),
-            "prev_log_index": prev as i64 + self.origin, "prev_log_term": node.log[prev].0,
-            "leader_commit": node.commit as i64 + self.origin});
-        self.call(me, peer, body);
+            "prev_log_index": prev as i64 + self.index_base, "prev_log_term": node.log[prev].0,
+            "leader_commit": node.commit_index as i64 + self.index_base});
+        self.send_request(me, peer, body);
     }
 
-    fn write(&mut self, me: usize) {
-        if let Some((peer, body)) = take(&mut self.random, &mut self.nodes[me].outbox) {
+    fn send_one(&mut self, me: usize) {
+        if let Some((peer, body)) = remove_random(&mut self.random, &mut self.nodes[me].outbox) {
             let message = MessageEvent {
                 time_ns: 0,
                 id: self.events.len() as u64,
-                step: MessageStep::Send,
+                kind: MessageEventKind::Send,
                 src: format!("n{me}").into(),
                 dest: format!("n{peer}").into(),
-                between_nodes: true,
+                is_internal: true,
                 body: serde_json::value::to_raw_value(&body).expect("JSON").into(),
-                why: None,
+                note: None,
             };
-            let copies = [0, 1, 1, 1, 1, 2][draw(&mut self.random, 6)];
+            let copies = [0, 1, 1, 1, 1, 2][random_index(&mut self.random, 6)];
             self.network.extend(vec![message.clone(); copies]);
             self.events.push(Event::Message(message));
         }
     }
 
     fn deliver(&mut self) {
-        if let Some(mut message) = take(&mut self.random, &mut self.network) {
+        if let Some(mut message) = remove_random(&mut self.random, &mut self.network) {
             let [src, dest]: [usize; 2] =
                 [&message.src, &message.dest].map(|id| id[1..].parse().expect("n0"));
             let body = serde_json::from_str(message.body.get()).expect("JSON");
             self.nodes[dest].inbox.push((src, body));
-            message.step = MessageStep::Deliver;
+            message.kind = MessageEventKind::Deliver;
             self.events.push(Event::Message(message));
         }
     }
 
-    fn read(&mut self, me: usize) {
-        let (majority, origin) = (self.nodes.len() / 2 + 1, self.origin);
-        let (node, mistake) = (&mut self.nodes[me], self.mistake);
-        let Some((peer, body)) = take(&mut self.random, &mut node.inbox) else {
+    fn receive_one(&mut self, me: usize) {
+        let (majority, index_base) = (self.nodes.len() / 2 + 1, self.index_base);
+        let (node, bug) = (&mut self.nodes[me], self.bug);
+        let Some((peer, body)) = remove_random(&mut self.random, &mut node.inbox) else {
             return;
         };
         let number = |name: &str| body[name].as_u64().expect(name);
-        let index = |name: &str| (body[name].as_i64().expect(name) - origin) as usize;
+        let index = |name: &str| (body[name].as_i64().expect(name) - index_base) as usize;
         if number("term") > node.term {
-            (node.term, node.vote, node.matched) = (number("term"), None, None);
+            (node.term, node.voted_for, node.match_index) = (number("term"), None, None);
             node.voters.clear();
         }
         let is_current = number("term") == node.term;
@@ -180,21 +184,21 @@ impl Model {
                 let is_ahead =
                     (node.log[last].0, last) > (number("last_log_term"), index("last_log_index"));
                 let is_granted = is_current
-                    && node.vote.is_none_or(|vote| vote == peer)
-                    && (!is_ahead || mistake == Some(Mistake::IgnoresLogs));
-                node.vote = is_granted.then_some(peer).or(node.vote);
+                    && node.voted_for.is_none_or(|vote| vote == peer)
+                    && (!is_ahead || bug == Some(RaftBug::IgnoresLogs));
+                node.voted_for = is_granted.then_some(peer).or(node.voted_for);
                 json!({"type": "request_vote_res", "vote_granted": is_granted})
             }
             Some("append_entries") => {
                 let (prev, term) = (index("prev_log_index"), number("prev_log_term"));
-                let success = is_current && node.log.get(prev).is_some_and(|own| own.0 == term);
-                let end = success.then(|| node.append(prev, &body["entries"], mistake));
-                node.commit = node
-                    .commit
+                let success = is_current && node.log.get(prev).is_some_and(|entry| entry.0 == term);
+                let end = success.then(|| node.append(prev, &body["entries"], bug));
+                node.commit_index = node
+                    .commit_index
                     .max(index("leader_commit").min(end.unwrap_or(0)));
                 json!({"type": "append_entries_res", "success": success, "end": end})
             }
-            _ if is_current => return node.count(peer, &body, majority, mistake),
+            _ if is_current => return node.on_response(peer, &body, majority, bug),
             _ => return,
         };
         (reply["term"], reply["in_reply_to"]) = (node.term.into(), body["msg_id"].clone());
@@ -203,15 +207,20 @@ impl Model {
 }
 
 impl Node {
-    /// Returns the index of the last entry.
-    fn append(&mut self, mut index: usize, entries: &Value, mistake: Option<Mistake>) -> usize {
-        if mistake == Some(Mistake::AlwaysTruncates) {
+    /// Appends `entries` after `index`, truncating the log at a conflict. Returns the index of the
+    /// last entry in the request.
+    fn append(&mut self, mut index: usize, entries: &Value, bug: Option<RaftBug>) -> usize {
+        if bug == Some(RaftBug::AlwaysTruncates) {
             self.log.truncate(index + 1);
         }
         for entry in entries.as_array().expect("entries") {
             let [term, op] = ["term", "op"].map(|name| entry[name].as_u64().expect(name));
             index += 1;
-            if self.log.get(index).is_none_or(|own| own.0 != term) {
+            if self
+                .log
+                .get(index)
+                .is_none_or(|existing| existing.0 != term)
+            {
                 self.log.truncate(index);
                 self.log.push((term, op));
             }
@@ -219,25 +228,25 @@ impl Node {
         index
     }
 
-    /// Takes a reply of the present term.
-    fn count(&mut self, peer: usize, reply: &Value, majority: usize, mistake: Option<Mistake>) {
-        if let (Some(matched), Some(end)) = (&mut self.matched, reply["end"].as_u64()) {
+    /// Handles a vote or append response from the current term.
+    fn on_response(&mut self, peer: usize, reply: &Value, majority: usize, bug: Option<RaftBug>) {
+        if let (Some(matched), Some(end)) = (&mut self.match_index, reply["end"].as_u64()) {
             let end = *matched
                 .entry(peer)
                 .and_modify(|old| *old = (end as usize).max(*old))
                 .or_insert(end as usize);
-            let copies = 1 + matched.values().filter(|other| **other >= end).count();
-            if copies >= majority && self.log[end].0 == self.term {
-                self.commit = self.commit.max(end);
+            let replicas = 1 + matched.values().filter(|other| **other >= end).count();
+            if replicas >= majority && self.log[end].0 == self.term {
+                self.commit_index = self.commit_index.max(end);
             }
         } else if reply["vote_granted"] == true && !self.voters.is_empty() {
             self.voters.push(peer);
-            let votes = match mistake {
-                Some(Mistake::CountsVotesTwice) => self.voters.len(),
+            let votes = match bug {
+                Some(RaftBug::CountsVotesTwice) => self.voters.len(),
                 _ => BTreeSet::from_iter(&self.voters).len(),
             };
             if votes >= majority {
-                self.matched.get_or_insert_default();
+                self.match_index.get_or_insert_default();
             }
         }
     }

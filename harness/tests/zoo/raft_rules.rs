@@ -1,17 +1,18 @@
-//! The rules of Raft accuse no right program, whatever its conventions, and find further mistakes.
+//! Checks that the Raft checker accepts every correct execution, whatever its index conventions,
+//! and detects bugs beyond those in the zoo.
 
 use checker::Verdict;
 use checker::run::CheckResult;
 use protocol::RawValue;
 use workloads::run_checks::RunChecks;
-use workloads::{Event, Setup, workload_by_name};
+use workloads::{Event, RunSetup, workload_by_name};
 
-use super::raft_model::{Mistake, events};
-use super::trial::options;
+use super::raft_model::{RaftBug, generate_events};
+use super::trial::trial_options;
 
-fn judge(node_count: usize, events: &[Event]) -> CheckResult {
-    let options = &options("raft", node_count, &[]);
-    let setup = Setup {
+fn check_raft(node_count: usize, events: &[Event]) -> CheckResult {
+    let options = &trial_options("raft", node_count, &[]);
+    let setup = RunSetup {
         options,
         node_ids: &options.node_ids(),
     };
@@ -21,14 +22,14 @@ fn judge(node_count: usize, events: &[Event]) -> CheckResult {
     results.find(|check| check.name == "raft").expect("a check")
 }
 
-/// With as many seeds as `SEEDS` says.
+/// Runs with `$SEEDS` seeds (default 120).
 #[test]
-fn no_interleaving_of_a_right_raft_is_accused() {
+fn every_interleaving_of_correct_raft_passes() {
     let seeds = std::env::var("SEEDS").map_or(120, |seeds| seeds.parse().expect("a number"));
     let mut valid = 0;
     for seed in 0..seeds {
         let node_count = 2 + seed as usize % 4;
-        let result = judge(node_count, &events(seed, node_count, None));
+        let result = check_raft(node_count, &generate_events(seed, node_count, None));
         let is_idle = result.summary.starts_with("Not tested: no ");
         assert!(
             result.verdict == Verdict::Valid || is_idle,
@@ -36,42 +37,45 @@ fn no_interleaving_of_a_right_raft_is_accused() {
         );
         valid += u64::from(!is_idle);
     }
-    assert!(valid > seeds / 2, "{valid} runs have committed");
+    assert!(valid > seeds / 2, "only {valid} runs committed an entry");
 }
 
 #[test]
-fn mistakes_beside_those_of_the_zoo_are_named() {
-    for (mistake, node_count, kind) in [
-        (Mistake::CountsVotesTwice, 5, "unelected-leader"),
-        (Mistake::AlwaysTruncates, 3, "forgotten-entry"),
-        (Mistake::ChangesOps, 3, "log-mismatch"),
-        (Mistake::IgnoresLogs, 3, "outdated-candidate"),
-        (Mistake::IgnoresLogs, 3, "lost-commit"),
+fn model_bugs_are_detected() {
+    for (bug, node_count, kind) in [
+        (RaftBug::CountsVotesTwice, 5, "unelected-leader"),
+        (RaftBug::AlwaysTruncates, 3, "forgotten-entry"),
+        (RaftBug::ChangesOps, 3, "log-mismatch"),
+        (RaftBug::IgnoresLogs, 3, "outdated-candidate"),
+        (RaftBug::IgnoresLogs, 3, "lost-commit"),
     ] {
-        let results =
-            (0..500).map(|seed| judge(node_count, &events(seed, node_count, Some(mistake))));
+        let results = (0..500)
+            .map(|seed| check_raft(node_count, &generate_events(seed, node_count, Some(bug))));
         let mut anomalies = results.flat_map(|result| result.anomalies);
-        assert!(anomalies.any(|one| one.kind == kind), "{mistake:?}: {kind}");
+        assert!(
+            anomalies.any(|anomaly| anomaly.kind == kind),
+            "{bug:?}: {kind}"
+        );
     }
 }
 
 #[test]
-fn other_names_in_messages_give_no_verdict() {
+fn unrecognized_message_names_give_unknown_verdict() {
     for name in [
         "request_vote_res",
         "append_entries_res",
         "leader_commit",
         "success",
     ] {
-        let mut events = events(1, 3, None);
-        assert_eq!(judge(3, &events).verdict, Verdict::Valid);
+        let mut events = generate_events(1, 3, None);
+        assert_eq!(check_raft(3, &events).verdict, Verdict::Valid);
         for event in &mut events {
             if let Event::Message(message) = event {
                 let body = message.body.get().replace(name, "other");
                 message.body = RawValue::from_string(body).expect("JSON").into();
             }
         }
-        let result = judge(3, &events);
+        let result = check_raft(3, &events);
         assert_eq!(result.verdict, Verdict::Unknown, "{name}");
         assert!(result.summary.contains(name), "{}", result.summary);
     }

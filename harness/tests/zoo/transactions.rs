@@ -1,5 +1,5 @@
-//! The checks of transactions: no execution at a level is accused at that level, and each anomaly
-//! is found at the levels that forbid it.
+//! Tests the transaction checks. An execution at an isolation level must pass at that level, and
+//! each anomaly must be found at exactly the levels that forbid it.
 
 use std::collections::BTreeSet;
 
@@ -13,66 +13,72 @@ use checker::{EventKind, Level, Verdict};
 use serde_json::{Value, json};
 use workloads::RunOptions;
 use workloads::options::{Availability, ConsistencyModels, Fault};
-use workloads::random::{Seed, Stream};
+use workloads::random::{RandomStream, Seed};
 
-use super::cases;
-use super::trial::{options, run};
+use super::case_count;
+use super::trial::{run_trial, trial_options};
 
-/// By key: the values that were written, in their order.
+/// The values written to each of two keys, in write order.
 type Store = [Vec<u64>; 2];
 
-/// A transaction. The value of a read is the list of its key; a register shows the last element.
+/// A transaction. Each read stores the key's whole list, of which a register exposes only the last
+/// element.
 #[derive(Debug, Clone)]
 struct Txn {
-    /// The key, and what is written, if anything.
+    /// The micro-operations, as (key, value). A value of `None` denotes a read.
     steps: Vec<(usize, Option<u64>)>,
     reads: Vec<Vec<u64>>,
-    end: EventKind,
+    outcome: EventKind,
 }
 
-fn draw(random: &mut Stream) -> Vec<Txn> {
-    let ends = [EventKind::Fail, EventKind::Info];
+fn generate_txns(random: &mut RandomStream) -> Vec<Txn> {
+    let outcomes = [EventKind::Fail, EventKind::Info];
     let txn = |number: u64| Txn {
         steps: (0..random.between(1, 4))
             .map(|step| {
                 (
                     random.below(2) as usize,
-                    random.chance(1, 2).then_some(10 * number + step),
+                    random.random_ratio(1, 2).then_some(10 * number + step),
                 )
             })
             .collect(),
         reads: Vec::new(),
-        end: *ends.get(random.below(8) as usize).unwrap_or(&EventKind::Ok),
+        outcome: *outcomes
+            .get(random.below(8) as usize)
+            .unwrap_or(&EventKind::Ok),
     };
     (1..=4).map(txn).collect()
 }
 
-/// Applies the writes among some steps.
+/// Applies the writes in `steps` to `store`.
 fn apply(store: &mut Store, steps: &[(usize, Option<u64>)]) {
     for (key, value) in steps {
         store[*key].extend(*value);
     }
 }
 
-/// Interleaves the steps of transactions as a store of this level may. Writes wait for the commit.
-fn execute(txns: &mut [Txn], level: Isolation, random: &mut Stream) {
+/// Executes the transactions in a random interleaving that `level` permits. Writes are buffered
+/// until commit.
+fn execute(txns: &mut [Txn], level: Isolation, random: &mut RandomStream) {
     let mut store = Store::default();
     let mut snapshots: Vec<Option<Store>> = vec![None; txns.len()];
     let mut done = vec![0; txns.len()];
-    let (mut open, mut current) = ((0..txns.len()).collect::<Vec<_>>(), None);
-    while let Some(&drawn) = random.pick(&open) {
-        let n = *current.insert(current.filter(|_| level == Serializable).unwrap_or(drawn));
+    let (mut pending, mut current) = ((0..txns.len()).collect::<Vec<_>>(), None);
+    while let Some(&picked) = random.choose(&pending) {
+        let n = *current.insert(current.filter(|_| level == Serializable).unwrap_or(picked));
         let snapshot = snapshots[n].get_or_insert_with(|| store.clone());
         let Some(&(key, write)) = txns[n].steps.get(done[n]) else {
             let txn = &mut txns[n];
             let mut written = txn.steps.iter().filter(|step| step.1.is_some());
             if level == SnapshotIsolation && written.any(|(key, _)| snapshot[*key] != store[*key]) {
-                txn.end = EventKind::Fail;
+                txn.outcome = EventKind::Fail;
             }
-            if txn.end == EventKind::Ok || txn.end == EventKind::Info && random.chance(1, 2) {
+            if txn.outcome == EventKind::Ok
+                || txn.outcome == EventKind::Info && random.random_ratio(1, 2)
+            {
                 apply(&mut store, &txn.steps);
             }
-            open.retain(|other| *other != n);
+            pending.retain(|other| *other != n);
             current = None;
             continue;
         };
@@ -83,7 +89,7 @@ fn execute(txns: &mut [Txn], level: Isolation, random: &mut Stream) {
         }
         .clone();
         if let Some(&other) = random
-            .pick(&open)
+            .choose(&pending)
             .filter(|it| level == ReadUncommitted && **it != n)
         {
             apply(&mut view, &txns[other].steps[..done[other]]);
@@ -96,7 +102,7 @@ fn execute(txns: &mut [Txn], level: Isolation, random: &mut Stream) {
     }
 }
 
-fn shown(model: ModelKind, list: &[u64]) -> Value {
+fn read_value(model: ModelKind, list: &[u64]) -> Value {
     if model == ListAppend {
         json!(list)
     } else {
@@ -104,21 +110,26 @@ fn shown(model: ModelKind, list: &[u64]) -> Value {
     }
 }
 
-/// The kinds of anomalies in transactions that are all concurrent: requests, answers and ends.
-fn judged(model: ModelKind, level: Isolation, txns: &[(Value, Value, EventKind)]) -> Vec<String> {
+/// Checks a history of mutually concurrent transactions, given as (request, response, outcome), and
+/// returns the kinds of its anomalies.
+fn check_history(
+    model: ModelKind,
+    level: Isolation,
+    txns: &[(Value, Value, EventKind)],
+) -> Vec<String> {
     let mut history = TestHistory::new();
-    let begun: Vec<_> = txns
+    let invocations: Vec<_> = txns
         .iter()
         .map(|txn| history.invoke("n0", "txn", txn.0.clone()))
         .collect();
-    for (begun, (_, answer, end)) in begun.into_iter().zip(txns) {
-        match end {
-            EventKind::Ok => history.complete_ok(begun, answer.clone()),
-            EventKind::Fail => history.complete_fail(begun),
-            _ => history.complete_info(begun),
+    for (invocation, (_, response, outcome)) in invocations.into_iter().zip(txns) {
+        match outcome {
+            EventKind::Ok => history.complete_ok(invocation, response.clone()),
+            EventKind::Fail => history.complete_fail(invocation),
+            _ => history.complete_info(invocation),
         }
     }
-    let result = history.judge(model, Level::Isolation(level));
+    let result = history.check(model, Level::Isolation(level));
     assert!(
         result.verdict != Verdict::Valid && !result.summary.starts_with("line"),
         "{result:?}"
@@ -126,22 +137,26 @@ fn judged(model: ModelKind, level: Isolation, txns: &[(Value, Value, EventKind)]
     result.anomalies.into_iter().map(|it| it.kind).collect()
 }
 
-fn found(model: ModelKind, level: Isolation, txns: &[Txn]) -> Vec<String> {
+fn check_txns(model: ModelKind, level: Isolation, txns: &[Txn]) -> Vec<String> {
     let write = if model == ListAppend { "append" } else { "w" };
     let steps = |txn: &Txn, reads: &[Vec<u64>]| -> Value {
-        let mut reads = reads.iter().map(|list| shown(model, list));
+        let mut reads = reads.iter().map(|list| read_value(model, list));
         let step = |(key, value): &(usize, Option<u64>)| match value {
             Some(value) => json!([write, key, value]),
             None => json!(["r", key, reads.next()]),
         };
         txn.steps.iter().map(step).collect()
     };
-    let whole = |txn: &Txn| (steps(txn, &[]), steps(txn, &txn.reads), txn.end);
-    judged(model, level, &txns.iter().map(whole).collect::<Vec<_>>())
+    let to_operation = |txn: &Txn| (steps(txn, &[]), steps(txn, &txn.reads), txn.outcome);
+    check_history(
+        model,
+        level,
+        &txns.iter().map(to_operation).collect::<Vec<_>>(),
+    )
 }
 
 #[test]
-fn no_execution_is_accused_at_its_own_level() {
+fn executions_pass_at_their_own_isolation_level() {
     let mut random = Seed(1).stream("executions");
     for level in [
         ReadUncommitted,
@@ -149,13 +164,16 @@ fn no_execution_is_accused_at_its_own_level() {
         SnapshotIsolation,
         Serializable,
     ] {
-        let mut beyond = BTreeSet::new();
-        for case in 0..cases(1500) {
-            let (mut txns, model) = (draw(&mut random), [ListAppend, RwRegister][case % 2]);
+        let mut serializable_anomalies = BTreeSet::new();
+        for case in 0..case_count(1500) {
+            let (mut txns, model) = (
+                generate_txns(&mut random),
+                [ListAppend, RwRegister][case % 2],
+            );
             execute(&mut txns, level, &mut random);
-            let kinds = found(model, level, &txns);
+            let kinds = check_txns(model, level, &txns);
             assert!(kinds.is_empty(), "{level:?} {model:?} {kinds:?} {txns:?}");
-            beyond.extend(found(model, Serializable, &txns));
+            serializable_anomalies.extend(check_txns(model, Serializable, &txns));
         }
         let expected = match level {
             ReadUncommitted => {
@@ -164,32 +182,39 @@ fn no_execution_is_accused_at_its_own_level() {
             ReadCommitted => "incompatible-order internal lost-update",
             _ => "",
         };
-        assert_eq!(Vec::from_iter(beyond).join(" "), expected, "{level:?}");
+        assert_eq!(
+            Vec::from_iter(serializable_anomalies).join(" "),
+            expected,
+            "{level:?}"
+        );
     }
 }
 
-/// The definition: whether the committed transactions and some indeterminate ones have an order in
-/// which they find what they have found.
+/// Decides serializability by brute force. Returns whether the committed transactions, plus some
+/// indeterminate ones, have a serial order that reproduces their reads.
 fn is_serializable(model: ModelKind, store: &Store, rest: &[&Txn]) -> bool {
     let can_be_next = |n: usize| {
         let (mut store, mut rest) = (store.clone(), rest.to_vec());
         let txn = rest.remove(n);
-        let mut reads = txn.reads.iter().map(|list| shown(model, list));
-        let fits = txn.steps.iter().all(|step| {
+        let mut reads = txn.reads.iter().map(|list| read_value(model, list));
+        let reads_match = txn.steps.iter().all(|step| {
             apply(&mut store, &[*step]);
-            let is_judged = step.1.is_none() && txn.end == EventKind::Ok;
-            !is_judged || reads.next() == Some(shown(model, &store[step.0]))
+            let is_checked = step.1.is_none() && txn.outcome == EventKind::Ok;
+            !is_checked || reads.next() == Some(read_value(model, &store[step.0]))
         });
-        txn.end != EventKind::Fail && fits && is_serializable(model, &store, &rest)
+        txn.outcome != EventKind::Fail && reads_match && is_serializable(model, &store, &rest)
     };
-    rest.iter().all(|txn| txn.end != EventKind::Ok) || (0..rest.len()).any(can_be_next)
+    rest.iter().all(|txn| txn.outcome != EventKind::Ok) || (0..rest.len()).any(can_be_next)
 }
 
 #[test]
-fn no_history_with_a_serial_order_is_accused() {
+fn serializable_histories_have_no_anomalies() {
     let (mut random, mut counts) = (Seed(1).stream("orders"), [0; 2]);
-    for case in 0..cases(3000) {
-        let (mut txns, model) = (draw(&mut random), [ListAppend, RwRegister][case % 2]);
+    for case in 0..case_count(3000) {
+        let (mut txns, model) = (
+            generate_txns(&mut random),
+            [ListAppend, RwRegister][case % 2],
+        );
         execute(
             &mut txns,
             [ReadCommitted, Serializable][case / 2 % 2],
@@ -204,7 +229,7 @@ fn no_history_with_a_serial_order_is_accused() {
             }
         }
         let has_order = is_serializable(model, &Store::default(), &Vec::from_iter(&txns));
-        let kinds = found(model, Serializable, &txns);
+        let kinds = check_txns(model, Serializable, &txns);
         assert!(
             !has_order || kinds.is_empty(),
             "{model:?} {kinds:?} {txns:?}"
@@ -215,9 +240,10 @@ fn no_history_with_a_serial_order_is_accused() {
     assert!(counts.iter().all(|count| *count > 500), "{counts:?}");
 }
 
-/// An anomaly, the weakest level that forbids it, and answers that show it; `!` marks a failure.
+/// Example histories, as (anomaly, weakest level that forbids it, responses). A leading `!` marks
+/// an aborted transaction.
 #[rustfmt::skip]
-const PLANTED: &[(&str, Isolation, &[&str])] = &[
+const ANOMALY_EXAMPLES: &[(&str, Isolation, &[&str])] = &[
     ("thin-air-read", ReadUncommitted, &[r#"[["w",1,7]]"#, r#"[["r",2,7]]"#]),
     ("duplicate-element", ReadUncommitted, &[r#"[["append",1,7]]"#, r#"[["r",1,[7,7]]]"#]),
     ("aborted-read", ReadCommitted, &[r#"![["w",1,7]]"#, r#"[["r",1,7]]"#]),
@@ -233,18 +259,18 @@ const PLANTED: &[(&str, Isolation, &[&str])] = &[
 ];
 
 #[test]
-fn planted_anomalies_are_found_at_the_levels_that_forbid_them() {
-    for (kind, weakest, answers) in PLANTED {
+fn anomalies_are_found_at_levels_that_forbid_them() {
+    for (kind, weakest, responses) in ANOMALY_EXAMPLES {
         let txn = |text: &&str| {
-            let answer: Value = serde_json::from_str(text.trim_start_matches('!')).expect("JSON");
-            let mut request = answer.clone();
+            let response: Value = serde_json::from_str(text.trim_start_matches('!')).expect("JSON");
+            let mut request = response.clone();
             let steps = request.as_array_mut().into_iter().flatten();
             steps
                 .filter(|it| it[0] == "r")
                 .for_each(|it| it[2] = Value::Null);
             (
                 request,
-                answer,
+                response,
                 if text.starts_with('!') {
                     EventKind::Fail
                 } else {
@@ -252,21 +278,23 @@ fn planted_anomalies_are_found_at_the_levels_that_forbid_them() {
                 },
             )
         };
-        let model = if answers[0].contains("append") {
+        let model = if responses[0].contains("append") {
             ListAppend
         } else {
             RwRegister
         };
-        let txns: Vec<_> = answers.iter().map(txn).collect();
+        let txns: Vec<_> = responses.iter().map(txn).collect();
         for level in Isolation::ALL {
-            let is_found = judged(model, *level, &txns).iter().any(|it| it == kind);
+            let is_found = check_history(model, *level, &txns)
+                .iter()
+                .any(|it| it == kind);
             assert_eq!(is_found, level.implies(*weakest), "{kind} {level:?}");
         }
     }
 }
 
 #[test]
-fn models_are_a_comma_list_of_names_and_aliases() {
+fn parses_comma_separated_models_and_aliases() {
     let levels = |text: &str| {
         text.parse()
             .map(|all: ConsistencyModels| all.levels().to_vec())
@@ -285,14 +313,16 @@ fn models_are_a_comma_list_of_names_and_aliases() {
 }
 
 #[test]
-fn the_available_store_answers_in_partitions_and_is_not_serializable() {
+fn available_store_survives_partitions_but_is_not_serializable() {
     let kinds = |models: &str| {
         let options = RunOptions {
             availability: Some(Availability(1.0)),
             consistency_models: models.parse().ok(),
-            ..options("txn-rw-register", 2, &[Fault::Partition])
+            ..trial_options("txn-rw-register", 2, &[Fault::Partition])
         };
-        let checks = run("txn-rw-register", None, 1, options).checks.into_iter();
+        let checks = run_trial("txn-rw-register", None, 1, options)
+            .checks
+            .into_iter();
         BTreeSet::from_iter(checks.flat_map(|check| check.anomalies).map(|it| it.kind))
     };
     assert_eq!(kinds("read-uncommitted,read-atomic"), BTreeSet::new());

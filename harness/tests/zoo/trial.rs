@@ -1,27 +1,29 @@
-//! One run of a broken or correct node in this process, under a simulated clock.
+//! Runs a buggy or correct reference node in process, with a simulated clock.
 
 use checker::{Isolation, Verdict};
 use harness::run::simulate;
 use workloads::options::{Concurrency, Fault, LatencyDist};
 use workloads::random::Seed;
-use workloads::run_checks::Judgement;
+use workloads::run_checks::RunReport;
 use workloads::{Bug, RunOptions, workload_by_name};
 
-/// A bug is tried with so many seeds; one of them must catch it.
-pub(crate) const SEEDS: u64 = 5;
+/// The number of seeds to try for each bug. At least one must detect it.
+pub(crate) const SEEDS_PER_BUG: u64 = 5;
 
-/// The bugs in the file of a workload, which must be those of its reference node.
-pub(crate) fn bugs_of(node: &str) -> &'static [Bug] {
+/// Returns the bugs that the workload file lists. Asserts that they match those of the reference
+/// node.
+pub(crate) fn workload_bugs(node: &str) -> &'static [Bug] {
     let bugs = &workload_by_name(node).expect("built in").bugs;
     assert!(
-        bugs.iter().map(|bug| bug.name).eq(nodes::bugs_of(node)),
+        bugs.iter().map(|bug| bug.name).eq(nodes::bug_names(node)),
         "{node}"
     );
     bugs
 }
 
-/// A run of ten seconds with several clients a node and a network that is not instant.
-pub(crate) fn options(workload: &str, node_count: usize, nemesis: &[Fault]) -> RunOptions {
+/// Returns the options for a ten-second run with two clients per node and 5 ms of mean network
+/// latency.
+pub(crate) fn trial_options(workload: &str, node_count: usize, nemesis: &[Fault]) -> RunOptions {
     RunOptions {
         workload: workload.to_owned(),
         node_count,
@@ -33,38 +35,49 @@ pub(crate) fn options(workload: &str, node_count: usize, nemesis: &[Fault]) -> R
         nemesis: nemesis.to_vec(),
         nemesis_interval: 3.0,
         timeout: 1000,
-        services: workload_by_name(workload).is_ok_and(|own| own.options.services),
+        services: workload_by_name(workload).is_ok_and(|definition| definition.options.services),
         consistency_models: (workload == "txn-rw-register")
             .then(|| Isolation::ReadCommitted.into()),
         ..RunOptions::default()
     }
 }
 
-pub(crate) fn run(node: &str, bug: Option<&str>, seed: u64, options: RunOptions) -> Judgement {
-    simulate(node, bug, Seed(seed), options, &mut |_| {}).expect("the run can be made")
+/// Simulates one run of the reference node, optionally with a bug, and returns the report.
+pub(crate) fn run_trial(
+    node: &str,
+    bug: Option<&str>,
+    seed: u64,
+    options: RunOptions,
+) -> RunReport {
+    simulate(node, bug, Seed(seed), options, &mut |_| {}).expect("failed to simulate the run")
 }
 
-pub(crate) fn verdict(judgement: &Judgement) -> Verdict {
-    Verdict::merge(judgement.checks.iter().map(|c| c.verdict))
+/// Merges the verdicts of all checks in a report.
+pub(crate) fn overall_verdict(report: &RunReport) -> Verdict {
+    Verdict::merge(report.checks.iter().map(|c| c.verdict))
 }
 
-/// Whether a run with this seed catches the bug, by one of the anomalies that the zoo names. To be
-/// caught by others only would mean that the zoo's table is wrong.
-pub(crate) fn catches(bug: &Bug, seed: u64) -> bool {
-    let options = options(bug.node, bug.node_count, &bug.nemesis);
-    let judgement = run(bug.node, Some(bug.name), seed, options);
-    let anomalies = judgement.checks.iter().flat_map(|c| &c.anomalies);
+/// Returns whether a run with `seed` detects `bug` through one of the anomalies that the zoo lists
+/// for it.
+///
+/// # Panics
+///
+/// Panics if the run finds only unlisted anomalies, which means that the zoo's table is wrong.
+pub(crate) fn detects_bug(bug: &Bug, seed: u64) -> bool {
+    let options = trial_options(bug.node, bug.node_count, &bug.nemesis);
+    let report = run_trial(bug.node, Some(bug.name), seed, options);
+    let anomalies = report.checks.iter().flat_map(|c| &c.anomalies);
     let kinds: Vec<&str> = anomalies.map(|a| a.kind.as_str()).collect();
-    let named = bug
+    let has_expected_anomaly = bug
         .anomalies
         .iter()
         .any(|kind| kinds.contains(&kind.as_str()));
     assert!(
-        named || kinds.is_empty(),
+        has_expected_anomaly || kinds.is_empty(),
         "{} {}, seed {seed}: found {kinds:?} and none of {:?}",
         bug.node,
         bug.name,
         bug.anomalies
     );
-    named && verdict(&judgement) == Verdict::Invalid
+    has_expected_anomaly && overall_verdict(&report) == Verdict::Invalid
 }

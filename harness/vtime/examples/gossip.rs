@@ -1,41 +1,44 @@
-//! Runs nodes that gossip under virtual time, and prints a fingerprint of every byte they wrote.
+//! Runs gossiping nodes in virtual time and prints a hash of everything they wrote to stdout.
 //!
-//! `cargo run --release -p vtime --example gossip -- SEED NODES SECONDS PROGRAM [ARGS]`: each node
-//! gets an `init` message and every line that another node addresses to it, 1 to 10 ms later.
+//! Usage: `cargo run --release -p vtime --example gossip -- SEED NODES SECONDS PROGRAM
+//! [ARGS]`. Each node receives an `init` message. Lines between nodes are delivered after 1 to 10
+//! ms.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "a program for people"
+    reason = "an example that prints to the terminal"
 )]
 
 use std::collections::BTreeMap;
 use std::ffi::CString;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use vtime::{Command, Progress, Settings, What, World};
+use vtime::{Command, EventKind, Progress, Settings, World};
 
-const MS: u64 = 1_000_000;
+const NS_PER_MS: u64 = 1_000_000;
 
 fn main() {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let [seed, nodes, seconds, program @ ..] = &words[..] else {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let [seed, nodes, seconds, program @ ..] = &args[..] else {
         eprintln!("usage: gossip SEED NODES SECONDS PROGRAM [ARGS]");
         return;
     };
-    let number = |text: &String| text.parse::<u64>().expect("a number");
+    let parse_number = |text: &String| text.parse::<u64>().expect("the argument must be a number");
     let (seed, nodes, end_ns) = (
-        number(seed),
-        number(nodes) as usize,
-        number(seconds) * 1000 * MS,
+        parse_number(seed),
+        parse_number(nodes) as usize,
+        parse_number(seconds) * 1000 * NS_PER_MS,
     );
     let settings = Settings {
         seed,
-        looks_from_inside: std::env::var_os("INSIDE").is_some(),
+        force_injected_polls: std::env::var_os("INSIDE").is_some(),
         ..Settings::default()
     };
-    let mut world = World::new(settings, nodes).expect("virtual time");
+    let mut world = World::new(settings, nodes).expect("virtual time is unavailable");
     for node in 0..nodes {
-        world.start(node, &command(program)).expect("a program");
+        world
+            .start(node, &build_command(program))
+            .expect("failed to start the program");
     }
     let mut network = Network::new(seed, nodes);
     let mut events = Vec::new();
@@ -44,35 +47,35 @@ fn main() {
             continue;
         }
         for event in events.drain(..) {
-            network.heard(event.time_ns, event.node, &event.what);
+            network.on_event(event.time_ns, event.node, &event.kind);
         }
         let next = world
             .next_deadline_ns()
             .into_iter()
-            .chain(network.next_ns())
+            .chain(network.next_delivery_ns())
             .min();
         let Some(next) = next else {
-            eprintln!("no events are pending at {} ms", world.now_ns() / MS);
+            eprintln!("no events are pending at {} ms", world.now_ns() / NS_PER_MS);
             break;
         };
         world.advance_to(next);
-        while let Some((node, line)) = network.due(world.now_ns()) {
+        while let Some((node, line)) = network.pop_due(world.now_ns()) {
             world.send(node, &line);
         }
     }
-    println!("{:016x} {:?}", network.hash.finish(), world.figures());
+    println!("{:016x} {:?}", network.hash.finish(), world.stats());
     println!(
         "{} {:?}",
-        world.level(),
-        world.ledger().remarks().collect::<Vec<_>>()
+        world.determinism(),
+        world.diagnostics().iter().collect::<Vec<_>>()
     );
 }
 
-fn command(words: &[String]) -> Command {
-    let text = |text: &str| CString::new(text).expect("a text without zeros");
+fn build_command(argv: &[String]) -> Command {
+    let text = |text: &str| CString::new(text).expect("arguments contain no NUL bytes");
     Command {
-        program: text(&words[0]),
-        args: words.iter().map(|w| text(w)).collect(),
+        program: text(&argv[0]),
+        args: argv.iter().map(|w| text(w)).collect(),
         env: [
             "PATH=/usr/local/bin:/usr/bin:/bin",
             "HOME=/",
@@ -87,22 +90,22 @@ fn command(words: &[String]) -> Command {
     }
 }
 
-/// Lines on their way, and the fingerprint of all of them.
+/// A simulated network that delays lines and keeps a running hash of all node output.
 struct Network {
-    chance: u64,
+    rng_state: u64,
     sent: u64,
     queue: BTreeMap<(u64, u64), (usize, Vec<u8>)>,
-    halves: Vec<Vec<u8>>,
+    partial_lines: Vec<Vec<u8>>,
     hash: DefaultHasher,
 }
 
 impl Network {
     fn new(seed: u64, nodes: usize) -> Self {
         let mut network = Self {
-            chance: seed,
+            rng_state: seed,
             sent: 0,
             queue: BTreeMap::new(),
-            halves: vec![Vec::new(); nodes],
+            partial_lines: vec![Vec::new(); nodes],
             hash: DefaultHasher::new(),
         };
         let ids: Vec<String> = (1..=nodes).map(|n| format!("\"n{n}\"")).collect();
@@ -113,28 +116,30 @@ impl Network {
                 node + 1,
                 ids.join(",")
             );
-            network.post(1_000 * MS, node, line.into_bytes());
+            network.enqueue(1_000 * NS_PER_MS, node, line.into_bytes());
         }
         network
     }
 
-    fn post(&mut self, at_ns: u64, node: usize, line: Vec<u8>) {
+    fn enqueue(&mut self, at_ns: u64, node: usize, line: Vec<u8>) {
         self.sent += 1;
         self.queue.insert((at_ns, self.sent), (node, line));
     }
 
-    fn heard(&mut self, time_ns: u64, node: usize, what: &What) {
-        match what {
-            What::Stdout(bytes) => {
+    fn on_event(&mut self, time_ns: u64, node: usize, kind: &EventKind) {
+        match kind {
+            EventKind::Stdout(bytes) => {
                 (time_ns, node, &bytes[..]).hash(&mut self.hash);
-                self.halves[node].extend_from_slice(bytes);
-                while let Some(end) = self.halves[node].iter().position(|b| *b == b'\n') {
-                    let line: Vec<u8> = self.halves[node].drain(..=end).collect();
+                self.partial_lines[node].extend_from_slice(bytes);
+                while let Some(end) = self.partial_lines[node].iter().position(|b| *b == b'\n') {
+                    let line: Vec<u8> = self.partial_lines[node].drain(..=end).collect();
                     self.route(time_ns, line);
                 }
             }
-            What::Stderr(bytes) => eprintln!("n{}: {}", node + 1, String::from_utf8_lossy(bytes)),
-            What::Exited(exit) => eprintln!("n{}: {exit}", node + 1),
+            EventKind::Stderr(bytes) => {
+                eprintln!("n{}: {}", node + 1, String::from_utf8_lossy(bytes))
+            }
+            EventKind::Exited(exit) => eprintln!("n{}: {exit}", node + 1),
         }
     }
 
@@ -150,23 +155,23 @@ impl Network {
         let node = dest
             .and_then(|d| d.strip_prefix('n'))
             .and_then(|n| n.parse::<usize>().ok());
-        self.chance = self
-            .chance
+        self.rng_state = self
+            .rng_state
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1);
-        let delay_ns = MS + (self.chance >> 33) % (9 * MS);
+        let delay_ns = NS_PER_MS + (self.rng_state >> 33) % (9 * NS_PER_MS);
         if let Some(node) = node
-            && (1..=self.halves.len()).contains(&node)
+            && (1..=self.partial_lines.len()).contains(&node)
         {
-            self.post(time_ns + delay_ns, node - 1, line);
+            self.enqueue(time_ns + delay_ns, node - 1, line);
         }
     }
 
-    fn next_ns(&self) -> Option<u64> {
+    fn next_delivery_ns(&self) -> Option<u64> {
         self.queue.keys().next().map(|(at_ns, _)| *at_ns)
     }
 
-    fn due(&mut self, now_ns: u64) -> Option<(usize, Vec<u8>)> {
+    fn pop_due(&mut self, now_ns: u64) -> Option<(usize, Vec<u8>)> {
         let entry = self.queue.first_entry().filter(|e| e.key().0 <= now_ns)?;
         Some(entry.remove())
     }

@@ -1,26 +1,27 @@
 //! Tracing features that the host supports.
 
-/// The features available on this host. `exact` runs depend on the first three.
+/// The tracing features available on this host. A run is fully deterministic only with the first
+/// three.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Abilities {
+pub struct HostCapabilities {
     /// Whether ASLR can be disabled, so that addresses are the same in every run.
-    pub fixed_addresses: bool,
+    pub can_disable_aslr: bool,
     /// Whether the CPU's timestamp counter can be hidden from tracees.
-    pub hides_time_stamp: bool,
+    pub can_trap_tsc: bool,
     /// Whether the CPU's hardware random number generator can be hidden from tracees.
-    pub hides_random_numbers: bool,
+    pub can_hide_hardware_rng: bool,
     /// Whether the tracer can inspect a tracee's descriptors through `pidfd_getfd`, which is faster
     /// than running system calls in the tracee.
-    pub looks_from_outside: bool,
+    pub has_pidfd_getfd: bool,
 }
 
-impl Default for Abilities {
+impl Default for HostCapabilities {
     fn default() -> Self {
         Self {
-            fixed_addresses: true,
-            hides_time_stamp: true,
-            hides_random_numbers: true,
-            looks_from_outside: true,
+            can_disable_aslr: true,
+            can_trap_tsc: true,
+            can_hide_hardware_rng: true,
+            has_pidfd_getfd: true,
         }
     }
 }

@@ -1,19 +1,22 @@
 //! Stub for platforms without virtual time. Creating a [`World`] always fails, as it does where
 //! `ptrace` is forbidden, so callers need no conditional compilation.
-#![expect(missing_docs, reason = "nothing here can be called; see `world`")]
+#![expect(missing_docs, reason = "uncallable stubs, documented in `world`")]
 
 use std::convert::Infallible;
 use std::env::consts::{ARCH, OS};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::{Abilities, Command, Error, Event, Ledger, Level, Progress, Settings, Skew, TimeNs};
+use crate::{
+    ClockSkew, Command, Determinism, Diagnostics, Error, Event, HostCapabilities, Progress,
+    Settings, TimeNs,
+};
 
 /// Reports that virtual time is unavailable.
 ///
 /// # Errors
 /// Always [`Error::Unavailable`].
-pub fn probe() -> Result<Abilities, Error> {
+pub fn probe() -> Complete<HostCapabilities, Error> {
     Err(unavailable())
 }
 
@@ -50,20 +53,20 @@ impl World {
     ///
     /// # Errors
     /// Always [`Error::Unavailable`].
-    pub fn new(_settings: Settings, _nodes: usize) -> Result<Self, Error> {
+    pub fn new(_settings: Settings, _nodes: usize) -> Complete<Self, Error> {
         Err(unavailable())
     }
 
     unreachable_methods! {
-        fn figures() -> Figures;
+        fn stats() -> Stats;
         fn is_self_contained(usize) -> bool;
-        fn ledger() -> &Ledger;
-        fn level() -> Level;
+        fn diagnostics() -> &Diagnostics;
+        fn determinism() -> Determinism;
         fn next_deadline_ns() -> Option<TimeNs>;
         fn now_ns() -> TimeNs;
-        fn processor_time(usize) -> Duration;
+        fn cpu_time(usize) -> Duration;
         fn resource_error() -> Option<std::io::Error>;
-        fn unread_bytes(usize) -> usize;
+        fn buffered_stdin_bytes(usize) -> usize;
     }
 
     unreachable_methods! {
@@ -77,32 +80,33 @@ impl World {
         fn send(usize, &[u8]) -> bool;
         fn set_awaited(usize, bool);
         fn shut_down(Duration, impl FnMut(Event));
-        fn skew(usize, Skew, TimeNs);
-        fn stand_ins() -> Option<PathBuf>;
-        fn start(usize, &Command) -> Result<(), Error>;
-        fn take_computing_time(usize) -> Duration;
+        fn set_clock_skew(usize, ClockSkew, TimeNs);
+        fn stub_directory() -> Option<PathBuf>;
+        fn start(usize, &Command) -> Complete<(), Error>;
+        fn take_compute_time(usize) -> Duration;
     }
 }
 
+/// Execution statistics. Never constructed on this platform.
 #[derive(Debug, Clone, Copy)]
-pub struct Figures {
+pub struct Stats {
     pub traps: u64,
-    pub turns: u64,
+    pub time_slices: u64,
     pub threads: u64,
 }
 
-/// A time slice that has always expired.
+/// A stub time slice that is always expired.
 #[derive(Debug)]
-pub struct Stretch(());
+pub struct TimeSlice(());
 
-impl Stretch {
+impl TimeSlice {
     #[must_use]
-    pub fn begin() -> Self {
+    pub fn start() -> Self {
         Self(())
     }
 
     #[must_use]
-    pub fn is_over(&self) -> bool {
+    pub fn is_expired(&self) -> bool {
         true
     }
 }

@@ -16,35 +16,37 @@ pub struct Settings {
     /// Seed for all randomness that programs receive.
     pub seed: u64,
     /// Thread scheduling policy.
-    pub schedule: Schedule,
+    pub schedule: SchedulingPolicy,
     /// Number of CPUs reported to programs. They always run on a single CPU.
     pub visible_cpus: u32,
-    /// Always polls descriptors from inside the tracee, as if `pidfd_getfd` were forbidden.
-    pub looks_from_inside: bool,
-    /// Maximum lead of a process that never blocks over the world's clock, in nanoseconds.
+    /// Always polls descriptors by injecting system calls into the tracee, as if `pidfd_getfd` were
+    /// forbidden.
+    pub force_injected_polls: bool,
+    /// Maximum time, in nanoseconds, that a process that never blocks may run ahead of the world's
+    /// clock.
     pub lookahead_ns: TimeNs,
     /// Starts nodes at least a millisecond apart, and gives each node's clocks a seeded offset
     /// below a microsecond. Without it, programs that seed a generator from the clock all get the
     /// same seed.
-    pub staggers_nodes: bool,
+    pub stagger_nodes: bool,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         Self {
             seed: 0,
-            schedule: Schedule::Fair,
+            schedule: SchedulingPolicy::Fair,
             visible_cpus: 1,
-            looks_from_inside: false,
+            force_injected_polls: false,
             lookahead_ns: 1_000_000,
-            staggers_nodes: false,
+            stagger_nodes: false,
         }
     }
 }
 
 /// Thread scheduling policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Schedule {
+pub enum SchedulingPolicy {
     /// Runs threads in the order in which they became ready, each until it blocks.
     Fair,
     /// Runs threads in random order, to find interleavings that the fair schedule never produces.
@@ -67,15 +69,15 @@ pub struct Command {
     pub env: Vec<CString>,
     /// Working directory.
     pub directory: PathBuf,
-    /// Destination for stderr. If `None`, stderr is reported as [`What::Stderr`].
+    /// Destination for stderr. If `None`, stderr is reported as [`EventKind::Stderr`].
     pub stderr: Option<File>,
-    /// Sandbox for the program. Must allow read access to [`crate::World::stand_ins`].
+    /// Sandbox for the program. Must allow read access to [`crate::World::stub_directory`].
     pub sandbox: Option<sandbox::Sandbox>,
 }
 
 /// Skew of a node's clocks relative to the world's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Skew {
+pub struct ClockSkew {
     /// Offset added to the node's wall clock, in nanoseconds.
     pub offset_ns: i64,
     /// Drift of the wall and monotonic clocks, in microseconds per second. When the skew ends, the
@@ -91,23 +93,23 @@ pub struct Event {
     /// Node index, as passed to `World::start`.
     pub node: usize,
     /// Kind and payload of the event.
-    pub what: What,
+    pub kind: EventKind,
 }
 
 /// The kind and payload of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum What {
+pub enum EventKind {
     /// The node wrote these bytes to stdout.
     Stdout(Bytes),
     /// The node wrote these bytes to stderr.
     Stderr(Bytes),
     /// The node's initial process exited. The rest of its process tree is killed.
-    Exited(Exit),
+    Exited(ExitStatus),
 }
 
 /// Exit status of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Exit {
+pub enum ExitStatus {
     /// Exited normally with this code.
     Code(i32),
     /// Terminated by this signal.
@@ -118,26 +120,26 @@ pub enum Exit {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Virtual time is not available on this machine.
-    #[error("virtual time is not available: {what}")]
+    #[error("virtual time is not available: {reason}")]
     Unavailable {
         /// The operation or feature that is unavailable.
-        what: String,
+        reason: String,
         /// Suggested remedy.
         hint: String,
     },
     /// The program could not be started.
-    #[error("cannot start the program: {what}")]
+    #[error("cannot start the program: {reason}")]
     Start {
         /// The `errno` from `execve`.
         errno: i32,
         /// Description of the failure.
-        what: String,
+        reason: String,
     },
     /// The machine could not provide a process, a pipe or a sandbox. The program is not at fault.
-    #[error("{what}")]
+    #[error("{reason}")]
     Setup {
         /// The step that failed, and its error.
-        what: String,
+        reason: String,
     },
 }
 
@@ -150,7 +152,7 @@ pub enum Progress {
     Unfinished,
 }
 
-impl fmt::Display for Exit {
+impl fmt::Display for ExitStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Code(code) => write!(f, "exit code {code}"),

@@ -4,38 +4,40 @@
 
 use libc::sock_filter;
 
-use crate::arch::page::FREE_CALLS;
+use crate::arch::page::UNTRAPPED_SYSCALLS;
 use crate::arch::{AUDIT_ARCH, legacy};
-use crate::image::page::AFTER_FREE_CALL;
+use crate::image::page::UNTRAPPED_SYSCALL_IP;
 
-const LOAD: u16 = 0x20;
-const JUMP_EQUAL: u16 = 0x15;
-const JUMP_AT_LEAST: u16 = 0x35;
-const RETURN: u16 = 0x06;
+// Classic BPF opcodes.
+const BPF_LOAD: u16 = 0x20;
+const BPF_JEQ: u16 = 0x15;
+const BPF_JGE: u16 = 0x35;
+const BPF_RET: u16 = 0x06;
 
-const NUMBER: u32 = 0;
-const ARCHITECTURE: u32 = 4;
-const WHERE_LOW: u32 = 8;
-const WHERE_HIGH: u32 = 12;
-const SECOND_ARG: u32 = 24;
-const THIRD_ARG: u32 = 32;
+// Field offsets in `struct seccomp_data`.
+const NR_OFFSET: u32 = 0;
+const ARCH_OFFSET: u32 = 4;
+const IP_LOW_OFFSET: u32 = 8;
+const IP_HIGH_OFFSET: u32 = 12;
+const ARG1_OFFSET: u32 = 24;
+const ARG2_OFFSET: u32 = 32;
 
 /// System call numbers at or above this value are invalid or belong to the x32 ABI.
-const X32: u32 = 0x4000_0000;
+const X32_SYSCALL_BIT: u32 = 0x4000_0000;
 
 /// Writes of at least this many bytes are trapped, because they may block on a pipe. Smaller writes
 /// rarely fill a pipe, and buffered I/O libraries flush at this size.
-const LONG_WRITE: u32 = 4096;
+const LARGE_WRITE_BYTES: u32 = 4096;
 
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
 const TRAP: u32 = libc::SECCOMP_RET_TRACE;
-const NOT_THERE: u32 = libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32;
+const FAIL_ENOSYS: u32 = libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32;
 /// Skips the system call and returns 0.
-const DONE: u32 = libc::SECCOMP_RET_ERRNO;
-const DIE: u32 = libc::SECCOMP_RET_KILL_PROCESS;
+const SKIP: u32 = libc::SECCOMP_RET_ERRNO;
+const KILL: u32 = libc::SECCOMP_RET_KILL_PROCESS;
 
 /// System calls that fail with `ENOSYS`. Programs have a fallback for each of them.
-const ABSENT: &[i64] = &[
+const UNSUPPORTED: &[i64] = &[
     // Takes its arguments in memory, where they can change. `clone` takes them in registers.
     libc::SYS_clone3,
     // io_uring runs work on kernel threads that the tracer cannot schedule.
@@ -51,7 +53,7 @@ const ABSENT: &[i64] = &[
 
 /// System calls that flush data to disk, which are skipped. The page cache survives a killed
 /// process, so programs cannot see the difference, and disk latency is nondeterministic.
-const UNNEEDED: &[i64] = &[
+const SKIPPED: &[i64] = &[
     libc::SYS_fsync,
     libc::SYS_fdatasync,
     libc::SYS_sync_file_range,
@@ -169,66 +171,66 @@ const TRAPPED: &[i64] = &[
 ];
 
 /// Returns whether a system call is trapped regardless of its arguments.
-pub(crate) fn traps(call: i64) -> bool {
+pub(crate) fn is_trapped(call: i64) -> bool {
     TRAPPED.contains(&call)
 }
 
 /// Builds the BPF program that all nodes use.
-pub(crate) fn program() -> Vec<sock_filter> {
+pub(crate) fn build_program() -> Vec<sock_filter> {
     let mut code = vec![
-        step(LOAD, ARCHITECTURE),
-        jump(JUMP_EQUAL, AUDIT_ARCH, 1, 0),
-        step(RETURN, DIE),
-        step(LOAD, NUMBER),
-        jump(JUMP_AT_LEAST, X32, 0, 1),
-        step(RETURN, NOT_THERE),
+        stmt(BPF_LOAD, ARCH_OFFSET),
+        jump(BPF_JEQ, AUDIT_ARCH, 1, 0),
+        stmt(BPF_RET, KILL),
+        stmt(BPF_LOAD, NR_OFFSET),
+        jump(BPF_JGE, X32_SYSCALL_BIT, 0, 1),
+        stmt(BPF_RET, FAIL_ENOSYS),
     ];
-    code.extend(free_calls());
-    for (calls, answer) in [(TRAPPED, TRAP), (ABSENT, NOT_THERE), (UNNEEDED, DONE)] {
+    code.extend(allow_page_syscalls());
+    for (calls, action) in [(TRAPPED, TRAP), (UNSUPPORTED, FAIL_ENOSYS), (SKIPPED, SKIP)] {
         // Legacy system calls that this architecture lacks have negative numbers.
         for &call in calls.iter().filter(|call| **call >= 0) {
-            code.push(jump(JUMP_EQUAL, call as u32, 0, 1));
-            code.push(step(RETURN, answer));
+            code.push(jump(BPF_JEQ, call as u32, 0, 1));
+            code.push(stmt(BPF_RET, action));
         }
     }
     // Trap the `fcntl` commands that block on a file lock.
     code.extend([
-        jump(JUMP_EQUAL, libc::SYS_fcntl as u32, 0, 4),
-        step(LOAD, SECOND_ARG),
-        jump(JUMP_EQUAL, libc::F_SETLKW as u32, 1, 0),
-        jump(JUMP_EQUAL, libc::F_OFD_SETLKW as u32, 0, 1),
-        step(RETURN, TRAP),
-        step(LOAD, NUMBER),
+        jump(BPF_JEQ, libc::SYS_fcntl as u32, 0, 4),
+        stmt(BPF_LOAD, ARG1_OFFSET),
+        jump(BPF_JEQ, libc::F_SETLKW as u32, 1, 0),
+        jump(BPF_JEQ, libc::F_OFD_SETLKW as u32, 0, 1),
+        stmt(BPF_RET, TRAP),
+        stmt(BPF_LOAD, NR_OFFSET),
     ]);
     code.extend([
-        jump(JUMP_EQUAL, libc::SYS_write as u32, 0, 3),
-        step(LOAD, THIRD_ARG),
-        jump(JUMP_AT_LEAST, LONG_WRITE, 0, 1),
-        step(RETURN, TRAP),
-        step(RETURN, ALLOW),
+        jump(BPF_JEQ, libc::SYS_write as u32, 0, 3),
+        stmt(BPF_LOAD, ARG2_OFFSET),
+        jump(BPF_JGE, LARGE_WRITE_BYTES, 0, 1),
+        stmt(BPF_RET, TRAP),
+        stmt(BPF_RET, ALLOW),
     ]);
     code
 }
 
 /// Allows the clock page's own system calls. A program can jump there with any system call number,
 /// so the filter checks the number as well as the instruction pointer.
-fn free_calls() -> Vec<sock_filter> {
-    let length = 2 * FREE_CALLS.len() as u8;
+fn allow_page_syscalls() -> Vec<sock_filter> {
+    let length = 2 * UNTRAPPED_SYSCALLS.len() as u8;
     let mut code = vec![
-        step(LOAD, WHERE_LOW),
-        jump(JUMP_EQUAL, AFTER_FREE_CALL as u32, 0, length + 3),
-        step(LOAD, WHERE_HIGH),
-        jump(JUMP_EQUAL, (AFTER_FREE_CALL >> 32) as u32, 0, length + 1),
-        step(LOAD, NUMBER),
+        stmt(BPF_LOAD, IP_LOW_OFFSET),
+        jump(BPF_JEQ, UNTRAPPED_SYSCALL_IP as u32, 0, length + 3),
+        stmt(BPF_LOAD, IP_HIGH_OFFSET),
+        jump(BPF_JEQ, (UNTRAPPED_SYSCALL_IP >> 32) as u32, 0, length + 1),
+        stmt(BPF_LOAD, NR_OFFSET),
     ];
-    for &call in FREE_CALLS {
-        code.extend([jump(JUMP_EQUAL, call as u32, 0, 1), step(RETURN, ALLOW)]);
+    for &call in UNTRAPPED_SYSCALLS {
+        code.extend([jump(BPF_JEQ, call as u32, 0, 1), stmt(BPF_RET, ALLOW)]);
     }
-    code.push(step(LOAD, NUMBER));
+    code.push(stmt(BPF_LOAD, NR_OFFSET));
     code
 }
 
-fn step(code: u16, k: u32) -> sock_filter {
+fn stmt(code: u16, k: u32) -> sock_filter {
     jump(code, k, 0, 0)
 }
 
@@ -241,69 +243,69 @@ mod tests {
     use super::*;
 
     /// Interprets the filter as the kernel would, and returns the seccomp action.
-    fn decide(architecture: u32, call: i64, args: [u64; 6]) -> u32 {
-        decide_at(0x7fff_f7d0_0000, architecture, call, args)
+    fn evaluate(architecture: u32, call: i64, args: [u64; 6]) -> u32 {
+        evaluate_at(0x7fff_f7d0_0000, architecture, call, args)
     }
 
-    fn decide_at(place: u64, architecture: u32, call: i64, args: [u64; 6]) -> u32 {
+    fn evaluate_at(ip: u64, architecture: u32, call: i64, args: [u64; 6]) -> u32 {
         let mut data = [0u8; 64];
-        data[8..16].copy_from_slice(&place.to_le_bytes());
+        data[8..16].copy_from_slice(&ip.to_le_bytes());
         data[0..4].copy_from_slice(&(call as u32).to_le_bytes());
         data[4..8].copy_from_slice(&architecture.to_le_bytes());
         for (i, arg) in args.iter().enumerate() {
             data[16 + 8 * i..24 + 8 * i].copy_from_slice(&arg.to_le_bytes());
         }
-        let (code, mut at, mut value) = (program(), 0, 0u32);
+        let (code, mut pc, mut value) = (build_program(), 0, 0u32);
         loop {
             let sock_filter {
                 code: op,
                 jt,
                 jf,
                 k,
-            } = code[at];
-            at += 1;
+            } = code[pc];
+            pc += 1;
             let holds = match op {
-                LOAD => {
+                BPF_LOAD => {
                     let k = k as usize;
                     value = u32::from_le_bytes(data[k..k + 4].try_into().expect("four bytes"));
                     continue;
                 }
-                RETURN => return k,
-                JUMP_EQUAL => value == k,
-                JUMP_AT_LEAST => value >= k,
-                _ => panic!("an instruction that is not used here"),
+                BPF_RET => return k,
+                BPF_JEQ => value == k,
+                BPF_JGE => value >= k,
+                _ => panic!("unexpected BPF opcode"),
             };
-            at += usize::from(if holds { jt } else { jf });
+            pc += usize::from(if holds { jt } else { jf });
         }
     }
 
     #[test]
-    fn calls_are_trapped_allowed_or_absent() {
+    fn returns_expected_action_per_syscall() {
         let none = [0; 6];
-        assert_eq!(decide(AUDIT_ARCH, libc::SYS_futex, none), TRAP);
-        assert_eq!(decide(AUDIT_ARCH, libc::SYS_socket, none), TRAP);
-        assert_eq!(decide(AUDIT_ARCH, libc::SYS_mmap, none), ALLOW);
-        assert_eq!(decide(AUDIT_ARCH, libc::SYS_clone3, none), NOT_THERE);
-        assert_eq!(decide(AUDIT_ARCH, libc::SYS_fsync, none), DONE);
+        assert_eq!(evaluate(AUDIT_ARCH, libc::SYS_futex, none), TRAP);
+        assert_eq!(evaluate(AUDIT_ARCH, libc::SYS_socket, none), TRAP);
+        assert_eq!(evaluate(AUDIT_ARCH, libc::SYS_mmap, none), ALLOW);
+        assert_eq!(evaluate(AUDIT_ARCH, libc::SYS_clone3, none), FAIL_ENOSYS);
+        assert_eq!(evaluate(AUDIT_ARCH, libc::SYS_fsync, none), SKIP);
     }
 
     #[test]
-    fn calls_from_one_place_of_the_page_are_free() {
-        let free = AFTER_FREE_CALL;
-        let decide = |place, call| decide_at(place, AUDIT_ARCH, call, [0; 6]);
+    fn allows_page_syscalls_only_from_exempt_address() {
+        let exempt = UNTRAPPED_SYSCALL_IP;
+        let evaluate = |ip, call| evaluate_at(ip, AUDIT_ARCH, call, [0; 6]);
         for call in [libc::SYS_epoll_pwait, libc::SYS_pselect6, libc::SYS_read] {
-            assert_eq!(decide(free, call), ALLOW);
-            assert_eq!(decide(free + 2, call), TRAP);
-            assert_eq!(decide(free | 1 << 32, call), TRAP);
+            assert_eq!(evaluate(exempt, call), ALLOW);
+            assert_eq!(evaluate(exempt + 2, call), TRAP);
+            assert_eq!(evaluate(exempt | 1 << 32, call), TRAP);
         }
-        for call in (0..500).filter(|call| !FREE_CALLS.contains(call)) {
-            assert_eq!(decide(free, call), decide(free + 2, call), "{call}");
+        for call in (0..500).filter(|call| !UNTRAPPED_SYSCALLS.contains(call)) {
+            assert_eq!(evaluate(exempt, call), evaluate(exempt + 2, call), "{call}");
         }
     }
 
     #[test]
-    fn only_long_writes_are_trapped() {
-        let write = |fd, bytes| decide(AUDIT_ARCH, libc::SYS_write, [fd, 0, bytes, 0, 0, 0]);
+    fn traps_only_large_writes() {
+        let write = |fd, bytes| evaluate(AUDIT_ARCH, libc::SYS_write, [fd, 0, bytes, 0, 0, 0]);
         assert_eq!(write(5, 8), ALLOW);
         assert_eq!(write(1, 4095), ALLOW);
         assert_eq!(write(5, 4096), TRAP);
@@ -311,9 +313,9 @@ mod tests {
     }
 
     #[test]
-    fn only_waiting_for_locks_is_trapped_of_fcntl() {
+    fn traps_only_blocking_fcntl_locks() {
         let fcntl =
-            |command: i32| decide(AUDIT_ARCH, libc::SYS_fcntl, [3, command as u64, 0, 0, 0, 0]);
+            |command: i32| evaluate(AUDIT_ARCH, libc::SYS_fcntl, [3, command as u64, 0, 0, 0, 0]);
         assert_eq!(fcntl(libc::F_SETLKW), TRAP);
         assert_eq!(fcntl(libc::F_OFD_SETLKW), TRAP);
         assert_eq!(fcntl(libc::F_SETLK), ALLOW);
@@ -321,8 +323,11 @@ mod tests {
     }
 
     #[test]
-    fn other_interfaces_to_the_kernel_are_closed() {
-        assert_eq!(decide(0x4000_0003, libc::SYS_read, [0; 6]), DIE);
-        assert_eq!(decide(AUDIT_ARCH, i64::from(X32), [0; 6]), NOT_THERE);
+    fn rejects_foreign_abis() {
+        assert_eq!(evaluate(0x4000_0003, libc::SYS_read, [0; 6]), KILL);
+        assert_eq!(
+            evaluate(AUDIT_ARCH, i64::from(X32_SYSCALL_BIT), [0; 6]),
+            FAIL_ENOSYS
+        );
     }
 }

@@ -7,14 +7,15 @@
 //!
 //! - `model`: pure state machines for scheduling, futexes, timers, clocks, IDs, signals and
 //!   entropy.
-//! - `calls`: system call handlers, one file per family.
+//! - `syscalls`: system call handlers, one file per family.
 //! - `world`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
 //! - `image`: patches applied to a program's memory after exec.
-//! - `raw`: wrappers for ptrace, seccomp, fork and tracee memory access.
+//! - `sys`: wrappers for ptrace, seccomp, fork and tracee memory access.
 //! - `arch`: architecture-specific code, one directory per architecture.
 //!
 //! Virtual time requires Linux and an architecture that `build.rs` recognizes. On other targets,
-//! `absent` reports that it is unavailable. See `docs/concepts/virtual-time.md` for the design.
+//! the `unsupported` module reports that it is unavailable. See `docs/concepts/virtual-time.md` for
+//! the design.
 
 mod abilities;
 mod command;
@@ -35,8 +36,8 @@ cfg_if::cfg_if! {
         mod world;
 
         pub use probe::probe;
-        pub use stretch::Stretch;
-        pub use world::{Figures, World};
+        pub use stretch::TimeSlice;
+        pub use world::{Stats, World};
     } else {
         mod absent;
         mod model {
@@ -47,9 +48,12 @@ cfg_if::cfg_if! {
     }
 }
 
-pub use abilities::Abilities;
-pub use command::{Command, Error, Event, Exit, Progress, Schedule, Settings, Skew, TimeNs, What};
-pub use model::level::{Ledger, Level, Remark};
+pub use abilities::HostCapabilities;
+pub use command::{
+    ClockSkew, Command, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings,
+    TimeNs,
+};
+pub use model::level::{Determinism, Diagnostic, Diagnostics};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.
-pub const EXISTS: bool = cfg!(virtual_time);
+pub const IS_SUPPORTED: bool = cfg!(virtual_time);

@@ -6,79 +6,87 @@ const SECOND_NS: u64 = 1_000_000_000;
 
 /// The memory of a stopped thread's process.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Memory(pub(crate) Tid);
+pub(crate) struct TraceeMemory(pub(crate) Tid);
 
-impl Memory {
-    pub(crate) fn bytes<const N: usize>(self, address: u64) -> Option<[u8; N]> {
+impl TraceeMemory {
+    /// Reads `N` bytes. Returns `None` if any of them is unreadable.
+    pub(crate) fn read_array<const N: usize>(self, address: u64) -> Option<[u8; N]> {
         let mut bytes = [0; N];
         read_memory(self.0, address, &mut bytes).then_some(bytes)
     }
 
-    pub(crate) fn block(self, address: u64, length: usize) -> Option<Vec<u8>> {
+    /// Reads `length` bytes. Returns `None` if any of them is unreadable.
+    pub(crate) fn read_vec(self, address: u64, length: usize) -> Option<Vec<u8>> {
         let mut bytes = vec![0; length];
         read_memory(self.0, address, &mut bytes).then_some(bytes)
     }
 
-    pub(crate) fn u32(self, address: u64) -> Option<u32> {
-        self.bytes(address).map(u32::from_le_bytes)
+    /// Reads a little-endian `u32`. Returns `None` if it is unreadable.
+    pub(crate) fn read_u32(self, address: u64) -> Option<u32> {
+        self.read_array(address).map(u32::from_le_bytes)
     }
 
-    pub(crate) fn u64(self, address: u64) -> Option<u64> {
-        self.bytes(address).map(u64::from_le_bytes)
+    /// Reads a little-endian `u64`. Returns `None` if it is unreadable.
+    pub(crate) fn read_u64(self, address: u64) -> Option<u64> {
+        self.read_array(address).map(u64::from_le_bytes)
     }
 
     /// Reads a `timespec` as nanoseconds. Returns `None` if it is unreadable or invalid.
-    pub(crate) fn timespec_ns(self, address: u64) -> Option<u64> {
-        self.pair(address, 1)
+    pub(crate) fn read_timespec_ns(self, address: u64) -> Option<u64> {
+        self.read_time_ns(address, 1)
     }
 
     /// Reads a `timeval` as nanoseconds. Returns `None` if it is unreadable or invalid.
-    pub(crate) fn timeval_ns(self, address: u64) -> Option<u64> {
-        self.pair(address, 1_000)
+    pub(crate) fn read_timeval_ns(self, address: u64) -> Option<u64> {
+        self.read_time_ns(address, 1_000)
     }
 
-    fn pair(self, address: u64, unit_ns: u64) -> Option<u64> {
-        let bytes: [u8; 16] = self.bytes(address)?;
-        let [seconds, parts] = [0, 8].map(|at| {
-            let half = std::array::from_fn(|index| bytes[at + index]);
-            u64::from_le_bytes(half)
+    fn read_time_ns(self, address: u64, unit_ns: u64) -> Option<u64> {
+        let bytes: [u8; 16] = self.read_array(address)?;
+        let [seconds, fraction] = [0, 8].map(|at| {
+            let field = std::array::from_fn(|index| bytes[at + index]);
+            u64::from_le_bytes(field)
         });
         let seconds = u64::try_from(seconds.cast_signed()).ok()?;
-        if parts >= SECOND_NS / unit_ns {
+        if fraction >= SECOND_NS / unit_ns {
             return None;
         }
         Some(
             seconds
                 .saturating_mul(SECOND_NS)
-                .saturating_add(parts * unit_ns),
+                .saturating_add(fraction * unit_ns),
         )
     }
 
     /// Reads a NUL-terminated string without its terminator. Gives up after about 4096 bytes.
-    pub(crate) fn text(self, address: u64) -> Option<Vec<u8>> {
-        let mut text = Vec::new();
-        while text.len() < 4096 {
-            let at = address + text.len() as u64;
+    pub(crate) fn read_c_string(self, address: u64) -> Option<Vec<u8>> {
+        let mut string = Vec::new();
+        while string.len() < 4096 {
+            let at = address + string.len() as u64;
             // Stop at the page boundary: the next page may be unmapped.
-            let room = (4096 - at % 4096).min(256) as usize;
-            let part = self.block(at, room)?;
-            if let Some(end) = part.iter().position(|b| *b == 0) {
-                text.extend_from_slice(&part[..end]);
-                return Some(text);
+            let chunk_len = (4096 - at % 4096).min(256) as usize;
+            let chunk = self.read_vec(at, chunk_len)?;
+            if let Some(end) = chunk.iter().position(|b| *b == 0) {
+                string.extend_from_slice(&chunk[..end]);
+                return Some(string);
             }
-            text.extend_from_slice(&part);
+            string.extend_from_slice(&chunk);
         }
         None
     }
 
+    /// Writes `bytes` at `address`. Returns `false` if any part of the range is not writable.
     pub(crate) fn write(self, address: u64, bytes: &[u8]) -> bool {
         bytes.is_empty() || write_memory(self.0, address, bytes)
     }
 
+    /// Writes `ns` as a `timespec`. Returns `false` if the address is not writable.
     pub(crate) fn write_timespec(self, address: u64, ns: u64) -> bool {
         self.write_pair(address, ns / SECOND_NS, ns % SECOND_NS)
     }
 
+    /// Writes `ns` as a `timeval`, rounded down to microseconds. Returns `false` if the address is
+    /// not writable.
     pub(crate) fn write_timeval(self, address: u64, ns: u64) -> bool {
         self.write_pair(address, ns / SECOND_NS, ns % SECOND_NS / 1_000)
     }

@@ -3,7 +3,7 @@
 use std::ffi::CString;
 use std::sync::OnceLock;
 
-use crate::abilities::Abilities;
+use crate::abilities::HostCapabilities;
 use crate::command::{Command, Error, Settings};
 use crate::raw::descriptors;
 use crate::world::World;
@@ -12,13 +12,16 @@ use crate::world::World;
 ///
 /// # Errors
 /// [`Error::Unavailable`] when programs cannot be traced at all.
-pub fn probe() -> Result<Abilities, Error> {
-    static FOUND: OnceLock<Result<Abilities, Error>> = OnceLock::new();
-    FOUND.get_or_init(|| try_program("/bin/true")).clone()
+pub fn probe() -> Result<HostCapabilities, Error> {
+    static CACHE: OnceLock<Result<HostCapabilities, Error>> = OnceLock::new();
+    CACHE
+        .get_or_init(|| probe_with_program("/bin/true"))
+        .clone()
 }
 
-pub(crate) fn try_program(path: &str) -> Result<Abilities, Error> {
-    let mut world = World::untried(Settings::default(), 1)?;
+/// Starts the program at `path` under the tracer and returns the capabilities that worked.
+pub(crate) fn probe_with_program(path: &str) -> Result<HostCapabilities, Error> {
+    let mut world = World::new_unprobed(Settings::default(), 1)?;
     let program = CString::new(path).unwrap_or_default();
     let command = Command {
         args: vec![program.clone()],
@@ -29,13 +32,13 @@ pub(crate) fn try_program(path: &str) -> Result<Abilities, Error> {
         sandbox: None,
     };
     world.start(0, &command)?;
-    let handle = world
+    let pidfd = world
         .processes
         .values()
-        .find_map(|process| process.handle.as_ref());
-    Ok(Abilities {
-        looks_from_outside: handle.is_some_and(|h| descriptors::borrow(h, 0).is_ok()),
-        ..world.abilities
+        .find_map(|process| process.pidfd.as_ref());
+    Ok(HostCapabilities {
+        has_pidfd_getfd: pidfd.is_some_and(|h| descriptors::pidfd_getfd(h, 0).is_ok()),
+        ..world.capabilities
     })
 }
 
@@ -46,10 +49,10 @@ impl World {
     /// [`Error::Unavailable`] if the host does not support virtual time.
     pub fn new(settings: Settings, nodes: usize) -> Result<Self, Error> {
         let abilities = probe()?;
-        let inside = settings.looks_from_inside;
-        let mut world = Self::untried(settings, nodes)?;
-        world.abilities = abilities;
-        world.abilities.looks_from_outside &= !inside;
+        let force_injected_polls = settings.force_injected_polls;
+        let mut world = Self::new_unprobed(settings, nodes)?;
+        world.capabilities = abilities;
+        world.capabilities.has_pidfd_getfd &= !force_injected_polls;
         Ok(world)
     }
 }

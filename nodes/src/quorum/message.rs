@@ -9,25 +9,25 @@ use super::Version;
 pub struct Entry {
     /// The value that a client wrote.
     pub value: String,
-    /// Its version among the values of the key.
+    /// The version of the value, which orders it among the writes to the same key.
     pub version: Version,
 }
 
-/// A request of a replica to another one, about a key.
+/// A request from one replica to another, concerning a single key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {
     /// Read the entry.
     Read,
-    /// Store this entry, unless there is a newer one.
+    /// Store this entry unless the replica has the same or a newer version.
     Store(Entry),
 }
 
-/// The answer of a replica to another one.
+/// A replica's response to a peer's request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
-    /// The entry that it has.
-    Has(Option<Entry>),
-    /// The entry, or a newer one, is in its storage.
+pub enum PeerResponse {
+    /// The replica's current entry for the key, if any.
+    Current(Option<Entry>),
+    /// The replica has stored the entry, or already had the same or a newer version.
     Stored,
 }
 
@@ -39,17 +39,17 @@ pub enum Reply {
     /// The GET returns this entry.
     Found(Entry),
     /// The GET found no value for the key.
-    Absent,
-    /// Too few replicas answered. A PUT is then indeterminate: it may still take effect.
+    NotFound,
+    /// Too few replicas responded. A PUT is then indeterminate: it may still take effect.
     NoQuorum {
-        /// Number of replicas that answered, including the coordinator.
-        answers: usize,
-        /// Number of answers needed.
+        /// The number of replicas that responded, including the coordinator.
+        responses: usize,
+        /// The quorum size.
         needed: usize,
     },
 }
 
-/// One line of storage.
+/// One line of the storage file.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) key: String,

@@ -1,16 +1,17 @@
-//! A quorum-replicated key-value store: replicas over HTTP, and the state machine inside them.
+//! A quorum-replicated key-value store over HTTP.
 //!
-//! [`Replica`] is the state machine, without clock, network or disk: requests of clients and
-//! answers of peers go in, [`Effect`]s come out. A quorum is a majority of all replicas, for reads
-//! and for writes, so any two quorums intersect.
+//! [`Replica`] is a state machine that does not access the clock, the network or the disk. It takes
+//! client requests and peer responses, and produces [`Effect`]s. Both read and write quorums are
+//! majorities of all replicas, so any two quorums intersect.
 //!
-//! - A PUT reads the newest version of the key from a quorum, chooses a greater one, and writes the
-//!   value here and then to a quorum.
-//! - A GET reads from a quorum and returns the newest value. Unless a quorum is known to have it,
-//!   it is written back to one first (read repair): no later GET can then return an older one.
+//! - A PUT reads the newest version of the key from a quorum and chooses a greater one. It writes
+//!   the value locally and then to a quorum.
+//! - A GET reads from a quorum and returns the newest value. Unless a quorum is known to have that
+//!   value, it first writes the value back to a quorum (read repair). No later GET can then return
+//!   an older value.
 //!
-//! Each key is an atomic (linearizable) register, whatever is lost, delayed or killed, as long as
-//! the storage of the replicas is durable.
+//! Each key is a linearizable register despite message loss, delays and crashes, provided that the
+//! replicas' storage is durable.
 
 mod http;
 mod message;
@@ -20,19 +21,19 @@ mod version;
 mod zoo;
 
 pub use http::{
-    ClientError, EnvironmentError, HttpError, RESULT, STORAGE, run_client, run_replica,
+    ClientError, EnvironmentError, HttpError, RESULT_FILE, STORAGE_FILE, run_client, run_replica,
 };
-pub use message::{Answer, Entry, Reply, Request};
-pub use replica::{Ask, Call, Effect, Replica};
-pub use version::{BadVersion, Version};
-pub use zoo::{QUORUM_BUGS, QuorumBug, UnknownBug};
+pub use message::{Entry, PeerResponse, Reply, Request};
+pub use replica::{CallId, Effect, OutboundRequest, Replica};
+pub use version::{ParseVersionError, Version};
+pub use zoo::{QUORUM_BUGS, QuorumBug, UnknownBugError};
 
-/// The replica's name as a node.
+/// The name of the built-in replica program.
 pub const QUORUM_KV: &str = "quorum-kv";
-/// The client's name as a node.
+/// The name of the built-in client program.
 pub const QUORUM_CLIENT: &str = "quorum-client";
 
-/// All programs of this kind: name and short description.
+/// The name and a short description of each quorum program.
 pub const PROGRAMS: [(&str, &str); 2] = [
     (
         QUORUM_KV,

@@ -1,25 +1,25 @@
-//! A replica: its own store, and the coordinator of its clients' operations.
+//! The replica state machine, which stores entries and coordinates client operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Version;
-use super::message::{Answer, Entry, Record, Reply, Request};
-use super::round::{Purpose, Round, RoundState};
-use super::zoo::{Flaw, UnknownBug, flaw_named};
+use super::message::{Entry, PeerResponse, Record, Reply, Request};
+use super::round::{Round, RoundKind, RoundState};
+use super::zoo::{BugKind, UnknownBugError, find_bug};
 
-/// Delay of replication with [`Flaw::AckBeforeReplication`].
-const LATE_MS: u64 = 500;
+/// Delay of replication with [`BugKind::AckBeforeReplication`].
+const REPLICATION_DELAY_MS: u64 = 500;
 
 /// An effect that a replica requests. Effects must be executed in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// Append this line to storage, before the effects that follow.
     Append(String),
-    /// Send a request to a peer. Exactly one call of [`Replica::answered`] must follow.
-    Ask(Ask),
+    /// Send a request to a peer. Exactly one call to [`Replica::on_response`] must follow.
+    Send(OutboundRequest),
     /// Reply to the client of this operation.
     Reply {
-        /// The number of the operation.
+        /// The ID of the client operation.
         operation: u64,
         /// The reply.
         reply: Reply,
@@ -28,57 +28,58 @@ pub enum Effect {
 
 /// A request to a peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ask {
+pub struct OutboundRequest {
     /// Identifies the request.
-    pub call: Call,
-    /// The key concerned.
+    pub call: CallId,
+    /// The key to read or store.
     pub key: String,
     /// The request.
     pub request: Request,
-    /// Delay before it is sent: 0, except for bugs of the zoo.
-    pub after_ms: u64,
+    /// The delay before sending. Always 0 unless a bug is injected.
+    pub delay_ms: u64,
 }
 
-/// Identifies a request among all those of a replica.
+/// Identifies a peer request by its round and destination.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Call {
+pub struct CallId {
     round: u64,
     /// The peer that gets the request.
     pub peer: String,
 }
 
-/// A replica as a state machine.
+/// A replica of the key-value store, implemented as a state machine that performs no I/O.
 #[derive(Debug)]
 pub struct Replica {
     name: String,
     peers: BTreeSet<String>,
-    flaw: Option<Flaw>,
+    bug: Option<BugKind>,
     entries: BTreeMap<String, Entry>,
     rounds: BTreeMap<u64, Round>,
-    rounds_begun: u64,
+    last_round_id: u64,
 }
 
 impl Replica {
-    /// A replica without any keys, with a bug if one is named.
+    /// Creates an empty replica, optionally with the injected bug named `bug`.
     ///
     /// # Errors
-    /// When there is no such bug.
+    ///
+    /// Fails if no bug has that name.
     pub fn new(
         name: &str,
         peers: impl IntoIterator<Item = String>,
         bug: Option<&str>,
-    ) -> Result<Self, UnknownBug> {
+    ) -> Result<Self, UnknownBugError> {
         Ok(Self {
             name: name.to_owned(),
             peers: peers.into_iter().collect(),
-            flaw: bug.map(flaw_named).transpose()?,
+            bug: bug.map(find_bug).transpose()?,
             entries: BTreeMap::new(),
             rounds: BTreeMap::new(),
-            rounds_begun: 0,
+            last_round_id: 0,
         })
     }
 
-    /// Restores one line that an earlier incarnation appended to storage.
+    /// Replays one line of the storage file after a restart. Malformed lines are ignored.
     pub fn recover(&mut self, line: &str) {
         if let Ok(Record {
             key,
@@ -86,65 +87,68 @@ impl Replica {
             version,
         }) = serde_json::from_str(line)
         {
-            // Lines are in the order of updates: the last one is current.
+            // Lines are in update order, so the last one for a key wins.
             self.entries.insert(key, Entry { value, version });
         }
     }
 
-    /// Handles a client's PUT. The number is for [`Effect::Reply`].
+    /// Starts a client's PUT. `operation` is the ID that the resulting [`Effect::Reply`] carries.
     #[must_use]
     pub fn put(&mut self, operation: u64, key: &str, value: &str) -> Vec<Effect> {
-        if self.has(Flaw::WriteOne) {
+        if self.has_bug(BugKind::WriteOne) {
             return self.write(operation, key, value, None);
         }
-        self.ask_all(operation, key, Purpose::Put(value.to_owned()))
+        self.start_read_round(operation, key, RoundKind::Put(value.to_owned()))
     }
 
-    /// Handles a client's GET. The number is for [`Effect::Reply`].
+    /// Starts a client's GET. `operation` is the ID that the resulting [`Effect::Reply`] carries.
     #[must_use]
     pub fn get(&mut self, operation: u64, key: &str) -> Vec<Effect> {
-        if self.has(Flaw::ReadOne) {
-            let reply = found(self.entries.get(key).cloned());
+        if self.has_bug(BugKind::ReadOne) {
+            let reply = read_reply(self.entries.get(key).cloned());
             return vec![Effect::Reply { operation, reply }];
         }
-        self.ask_all(operation, key, Purpose::Get)
+        self.start_read_round(operation, key, RoundKind::Get)
     }
 
-    /// Handles the answer of a peer; `None` if there will be none.
+    /// Handles a peer's response to `call`. `None` means that the request failed or timed out.
     #[must_use]
-    pub fn answered(&mut self, call: &Call, answer: Option<Answer>) -> Vec<Effect> {
+    pub fn on_response(&mut self, call: &CallId, response: Option<PeerResponse>) -> Vec<Effect> {
         let Some(round) = self.rounds.get_mut(&call.round) else {
-            // The round is over already.
+            // The round has already finished.
             return Vec::new();
         };
-        round.settle(&call.peer, answer);
+        round.record_response(&call.peer, response);
         self.advance(call.round)
     }
 
-    /// Handles a peer's request. The line, if any, must be in storage before the answer is sent.
+    /// Handles a peer's request. Returns a line to append to storage, if any, and the response. The
+    /// caller must append the line before it sends the response.
     #[must_use]
-    pub fn serve(&mut self, key: &str, request: Request) -> (Option<String>, Answer) {
+    pub fn on_request(&mut self, key: &str, request: Request) -> (Option<String>, PeerResponse) {
         match request {
-            Request::Read => (None, Answer::Has(self.entries.get(key).cloned())),
-            Request::Store(entry) => (self.keep(key, entry), Answer::Stored),
+            Request::Read => (None, PeerResponse::Current(self.entries.get(key).cloned())),
+            Request::Store(entry) => (self.store_if_newer(key, entry), PeerResponse::Stored),
         }
     }
 
-    /// Reads the entry from all peers. That of this replica is the first answer.
-    fn ask_all(&mut self, operation: u64, key: &str, purpose: Purpose) -> Vec<Effect> {
-        let own = Answer::Has(self.entries.get(key).cloned());
+    /// Starts a round that reads `key` from all peers. The local entry counts as the first
+    /// response.
+    fn start_read_round(&mut self, operation: u64, key: &str, kind: RoundKind) -> Vec<Effect> {
+        let local = PeerResponse::Current(self.entries.get(key).cloned());
         let round = Round {
             operation,
             key: key.to_owned(),
-            purpose,
+            kind,
             needed: self.majority(),
-            answers: BTreeMap::from([(self.name.clone(), own)]),
-            open: self.peers.len(),
+            responses: BTreeMap::from([(self.name.clone(), local)]),
+            pending: self.peers.len(),
         };
-        self.begin(round, &Request::Read, 0)
+        self.start_round(round, &Request::Read, 0)
     }
 
-    /// Writes an entry here and to a quorum, then replies.
+    /// Stores an entry locally and on a quorum, then replies. `holders` are the replicas known to
+    /// have it already.
     fn replicate(
         &mut self,
         (operation, reply): (u64, Reply),
@@ -153,101 +157,108 @@ impl Replica {
         mut holders: BTreeSet<String>,
     ) -> Vec<Effect> {
         let mut effects = Vec::new();
-        effects.extend(self.keep(key, entry.clone()).map(Effect::Append));
+        effects.extend(self.store_if_newer(key, entry.clone()).map(Effect::Append));
         holders.insert(self.name.clone());
         let is_put = matches!(reply, Reply::Stored(_));
-        let (needed, after_ms) = match self.flaw {
-            Some(Flaw::WriteOne) => (1, 0),
-            Some(Flaw::AckBeforeReplication) if is_put => (1, LATE_MS),
+        let (needed, delay_ms) = match self.bug {
+            Some(BugKind::WriteOne) => (1, 0),
+            Some(BugKind::AckBeforeReplication) if is_put => (1, REPLICATION_DELAY_MS),
             _ => (self.majority(), 0),
         };
         let round = Round {
             operation,
             key: key.to_owned(),
-            purpose: Purpose::Write(reply),
+            kind: RoundKind::Write(reply),
             needed,
-            open: self.peers.difference(&holders).count(),
-            answers: holders.into_iter().map(|h| (h, Answer::Stored)).collect(),
+            pending: self.peers.difference(&holders).count(),
+            responses: holders
+                .into_iter()
+                .map(|h| (h, PeerResponse::Stored))
+                .collect(),
         };
-        effects.extend(self.begin(round, &Request::Store(entry), after_ms));
+        effects.extend(self.start_round(round, &Request::Store(entry), delay_ms));
         effects
     }
 
-    /// Starts a round: sends a request to all peers whose answer is not known already.
-    fn begin(&mut self, round: Round, request: &Request, after_ms: u64) -> Vec<Effect> {
-        self.rounds_begun += 1;
-        let id = self.rounds_begun;
-        let asked = self
+    /// Starts a round by sending `request` to every peer that has no response recorded in it.
+    fn start_round(&mut self, round: Round, request: &Request, delay_ms: u64) -> Vec<Effect> {
+        self.last_round_id += 1;
+        let id = self.last_round_id;
+        let targets = self
             .peers
             .iter()
-            .filter(|peer| !round.answers.contains_key(*peer));
-        let ask = |peer: &String| {
-            Effect::Ask(Ask {
-                call: Call {
+            .filter(|peer| !round.responses.contains_key(*peer));
+        let send = |peer: &String| {
+            Effect::Send(OutboundRequest {
+                call: CallId {
                     round: id,
                     peer: peer.clone(),
                 },
                 key: round.key.clone(),
                 request: request.clone(),
-                after_ms,
+                delay_ms,
             })
         };
-        let mut effects: Vec<_> = asked.map(ask).collect();
+        let mut effects: Vec<_> = targets.map(send).collect();
         self.rounds.insert(id, round);
         effects.extend(self.advance(id));
         effects
     }
 
-    /// Continues an operation if its round is over.
+    /// Moves an operation to its next step if round `id` has finished.
     fn advance(&mut self, id: u64) -> Vec<Effect> {
         let state = self.rounds.get(&id).map(Round::state);
-        if matches!(state, None | Some(RoundState::Open)) {
+        if matches!(state, None | Some(RoundState::Pending)) {
             return Vec::new();
         }
         let Some(round) = self.rounds.remove(&id) else {
             return Vec::new();
         };
-        let is_alone = round.answers.len() == 1;
-        if state == Some(RoundState::Quorum) || (is_alone && self.has(Flaw::AloneWhenCut)) {
-            return self.conclude(round);
+        let is_alone = round.responses.len() == 1;
+        if state == Some(RoundState::Quorum)
+            || (is_alone && self.has_bug(BugKind::ServesWhenIsolated))
+        {
+            return self.finish_round(round);
         }
         vec![Effect::Reply {
             operation: round.operation,
             reply: Reply::NoQuorum {
-                answers: round.answers.len(),
+                responses: round.responses.len(),
                 needed: round.needed,
             },
         }]
     }
 
-    /// Continues an operation with the answers of a quorum.
-    fn conclude(&mut self, round: Round) -> Vec<Effect> {
-        let newest = round.newest();
+    /// Moves an operation to its next step after a round has reached a quorum.
+    fn finish_round(&mut self, round: Round) -> Vec<Effect> {
+        let newest = round.newest_entry();
         let operation = round.operation;
-        let reply = match (round.purpose, newest) {
-            (Purpose::Put(value), newest) => {
+        let reply = match (round.kind, newest) {
+            (RoundKind::Put(value), newest) => {
                 let newest = newest.map(|(entry, _)| entry.version);
                 return self.write(operation, &round.key, &value, newest.as_ref());
             }
-            (Purpose::Get, Some((entry, holders))) if !self.is_safe(&holders) => {
+            (RoundKind::Get, Some((entry, holders))) if !self.can_skip_read_repair(&holders) => {
                 let reply = Reply::Found(entry.clone());
                 return self.replicate((operation, reply), &round.key, entry, holders);
             }
-            (Purpose::Get, newest) => found(newest.map(|(entry, _)| entry)),
-            (Purpose::Write(reply), _) => reply,
+            (RoundKind::Get, newest) => read_reply(newest.map(|(entry, _)| entry)),
+            (RoundKind::Write(reply), _) => reply,
         };
         vec![Effect::Reply { operation, reply }]
     }
 
-    /// Whether every later GET finds the entry that these replicas have.
-    fn is_safe(&self, holders: &BTreeSet<String>) -> bool {
-        holders.len() >= self.majority() || self.has(Flaw::NoReadRepair)
+    /// Returns whether a GET can skip read repair for an entry that `holders` have. If they form a
+    /// majority, every later GET sees the entry.
+    fn can_skip_read_repair(&self, holders: &BTreeSet<String>) -> bool {
+        holders.len() >= self.majority() || self.has_bug(BugKind::NoReadRepair)
     }
 
     /// Chooses a version greater than the newest one known, and replicates the value.
     ///
-    /// The newest version of this replica counts, not that at the start of the round: a concurrent
-    /// PUT may have chosen one since. As each is stored, none is chosen twice.
+    /// Uses the current local version rather than the one from the start of the round, because a
+    /// concurrent PUT may have advanced it. Every chosen version is stored locally, so none is
+    /// chosen twice.
     fn write(
         &mut self,
         operation: u64,
@@ -255,11 +266,11 @@ impl Replica {
         value: &str,
         newest: Option<&Version>,
     ) -> Vec<Effect> {
-        let own = self.entries.get(key).map(|entry| &entry.version);
-        let counter = newest.max(own).map_or(0, |version| version.counter);
+        let local = self.entries.get(key).map(|entry| &entry.version);
+        let counter = newest.max(local).map_or(0, |version| version.counter);
         let version = Version {
             counter: counter.saturating_add(1),
-            replica: match self.has(Flaw::VersionTie) {
+            replica: match self.has_bug(BugKind::VersionTie) {
                 true => String::new(),
                 false => self.name.clone(),
             },
@@ -272,8 +283,8 @@ impl Replica {
         self.replicate((operation, reply), key, entry, BTreeSet::new())
     }
 
-    /// Stores an entry that is newer than the one here; returns the line for storage.
-    fn keep(&mut self, key: &str, entry: Entry) -> Option<String> {
+    /// Stores `entry` if it is newer than the local one, and returns the line to append to storage.
+    fn store_if_newer(&mut self, key: &str, entry: Entry) -> Option<String> {
         let known = self.entries.get(key);
         if known.is_some_and(|known| known.version >= entry.version) {
             return None;
@@ -284,7 +295,7 @@ impl Replica {
             version: entry.version.clone(),
         };
         self.entries.insert(key.to_owned(), entry);
-        // Three strings always have a JSON text.
+        // Serializing three strings cannot fail.
         serde_json::to_string(&record).ok()
     }
 
@@ -293,11 +304,11 @@ impl Replica {
         replicas / 2 + 1
     }
 
-    fn has(&self, flaw: Flaw) -> bool {
-        self.flaw == Some(flaw)
+    fn has_bug(&self, bug: BugKind) -> bool {
+        self.bug == Some(bug)
     }
 }
 
-fn found(entry: Option<Entry>) -> Reply {
-    entry.map_or(Reply::Absent, Reply::Found)
+fn read_reply(entry: Option<Entry>) -> Reply {
+    entry.map_or(Reply::NotFound, Reply::Found)
 }

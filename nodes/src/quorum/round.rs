@@ -1,12 +1,12 @@
-//! A round: the same request to all peers, until a quorum has answered.
+//! Quorum rounds. A round sends one request to all peers and waits for a quorum of responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::message::{Answer, Entry, Reply};
+use super::message::{Entry, PeerResponse, Reply};
 
 /// The purpose of a round.
 #[derive(Debug)]
-pub(super) enum Purpose {
+pub(super) enum RoundKind {
     /// Find the newest version, for a PUT of this value.
     Put(String),
     /// Find the newest value, for a GET.
@@ -15,63 +15,63 @@ pub(super) enum Purpose {
     Write(Reply),
 }
 
-/// Requests in flight, and the answers to them.
+/// The in-flight requests of one round and the responses received.
 #[derive(Debug)]
 pub(super) struct Round {
-    /// The client's operation that it belongs to.
+    /// The ID of the client operation that started the round.
     pub(super) operation: u64,
     pub(super) key: String,
-    pub(super) purpose: Purpose,
-    /// Number of answers needed, including that of the coordinator.
+    pub(super) kind: RoundKind,
+    /// The number of responses needed, including the coordinator's own.
     pub(super) needed: usize,
-    /// The answers by replica; the coordinator counts like any other.
-    pub(super) answers: BTreeMap<String, Answer>,
-    /// Number of peers that may still answer.
-    pub(super) open: usize,
+    /// The responses by replica name, including the coordinator's own.
+    pub(super) responses: BTreeMap<String, PeerResponse>,
+    /// The number of peers that may still respond.
+    pub(super) pending: usize,
 }
 
 /// The state of a round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RoundState {
-    /// A quorum has answered.
+    /// A quorum has responded.
     Quorum,
     /// A quorum is still possible.
-    Open,
+    Pending,
     /// A quorum is no longer possible.
     Failed,
 }
 
 impl Round {
-    /// Records the answer of a peer; `None` if there will be none.
-    pub(super) fn settle(&mut self, peer: &str, answer: Option<Answer>) {
-        self.open -= 1;
-        if let Some(answer) = answer {
-            self.answers.insert(peer.to_owned(), answer);
+    /// Records a peer's response. `None` means that the request failed or timed out.
+    pub(super) fn record_response(&mut self, peer: &str, response: Option<PeerResponse>) {
+        self.pending -= 1;
+        if let Some(answer) = response {
+            self.responses.insert(peer.to_owned(), answer);
         }
     }
 
-    /// The state of the round.
+    /// Returns whether a quorum has been reached, is still possible, or is impossible.
     pub(super) fn state(&self) -> RoundState {
-        match self.answers.len() {
+        match self.responses.len() {
             n if n >= self.needed => RoundState::Quorum,
-            n if n + self.open >= self.needed => RoundState::Open,
+            n if n + self.pending >= self.needed => RoundState::Pending,
             _ => RoundState::Failed,
         }
     }
 
-    /// The newest entry in the answers, and the replicas that have it.
-    pub(super) fn newest(&self) -> Option<(Entry, BTreeSet<String>)> {
+    /// Returns the newest entry among the responses and the replicas that have it.
+    pub(super) fn newest_entry(&self) -> Option<(Entry, BTreeSet<String>)> {
         let entries = || {
-            self.answers.iter().filter_map(|(replica, answer)| {
-                let Answer::Has(Some(entry)) = answer else {
+            self.responses.iter().filter_map(|(replica, response)| {
+                let PeerResponse::Current(Some(entry)) = response else {
                     return None;
                 };
                 Some((replica, entry))
             })
         };
         let (_, newest) = entries().max_by_key(|(_, entry)| &entry.version)?;
-        let has_it = entries().filter(|(_, entry)| entry.version == newest.version);
-        let holders = has_it.map(|(replica, _)| replica.clone()).collect();
+        let up_to_date = entries().filter(|(_, entry)| entry.version == newest.version);
+        let holders = up_to_date.map(|(replica, _)| replica.clone()).collect();
         Some((newest.clone(), holders))
     }
 }
@@ -80,44 +80,44 @@ impl Round {
 mod tests {
     use super::*;
 
-    fn round(open: usize) -> Round {
+    fn round(pending: usize) -> Round {
         Round {
             operation: 0,
             key: "k".to_owned(),
-            purpose: Purpose::Get,
+            kind: RoundKind::Get,
             needed: 2,
-            answers: BTreeMap::from([("a".to_owned(), Answer::Has(None))]),
-            open,
+            responses: BTreeMap::from([("a".to_owned(), PeerResponse::Current(None))]),
+            pending,
         }
     }
 
-    fn has(text: &str) -> Option<Answer> {
-        let version = text.parse().expect("a version");
-        // The same value again is another version.
+    fn response_with_version(text: &str) -> Option<PeerResponse> {
+        let version = text.parse().expect("the version is valid");
+        // All entries share one value, so only the version distinguishes them.
         let value = "same".to_owned();
-        Some(Answer::Has(Some(Entry { value, version })))
+        Some(PeerResponse::Current(Some(Entry { value, version })))
     }
 
     #[test]
-    fn it_ends_with_a_quorum_or_when_none_can_come() {
+    fn round_fails_once_quorum_is_impossible() {
         let mut round = round(2);
-        assert_eq!(round.state(), RoundState::Open);
-        round.settle("b", None);
-        assert_eq!(round.state(), RoundState::Open);
-        round.settle("c", None);
+        assert_eq!(round.state(), RoundState::Pending);
+        round.record_response("b", None);
+        assert_eq!(round.state(), RoundState::Pending);
+        round.record_response("c", None);
         assert_eq!(round.state(), RoundState::Failed);
         assert_eq!(self::round(0).state(), RoundState::Failed);
     }
 
     #[test]
-    fn the_newest_version_counts_with_all_who_have_it() {
+    fn newest_entry_lists_all_its_holders() {
         let mut round = round(3);
-        assert_eq!(round.newest(), None);
+        assert_eq!(round.newest_entry(), None);
         for (peer, version) in [("b", "2-b"), ("c", "10-b"), ("d", "10-b")] {
-            round.settle(peer, has(version));
+            round.record_response(peer, response_with_version(version));
         }
         assert_eq!(round.state(), RoundState::Quorum);
-        let (entry, holders) = round.newest().expect("an entry");
+        let (entry, holders) = round.newest_entry().expect("an entry");
         assert_eq!(entry.version.to_string(), "10-b");
         assert_eq!(Vec::from_iter(holders), ["c", "d"]);
     }

@@ -1,42 +1,42 @@
-//! The zoo of replicas: bugs that can be built into them.
+//! The bugs that can be injected into a quorum replica.
 
-/// One bug of the replicas.
+/// The description of an injectable replica bug and the tests that detect it.
 #[derive(Debug, Clone, Copy)]
 pub struct QuorumBug {
-    /// Its name for `--bug`.
+    /// The name that `--bug` accepts.
     pub name: &'static str,
-    /// What is wrong, in a sentence.
-    pub what: &'static str,
-    /// Situations that expose it, each on its own.
+    /// A one-sentence description of the bug.
+    pub description: &'static str,
+    /// The test scenarios that expose the bug. Any one of them is sufficient.
     pub caught_by: &'static [&'static str],
-    /// Items of the suite `quorum-kv-http` that expose it, each on its own.
+    /// The items of the `quorum-kv-http` suite that expose the bug. Any one of them is sufficient.
     pub items: &'static [&'static str],
-    /// The types of anomalies that may expose it; each of them is correct.
+    /// The anomaly types that a checker may correctly report for the bug.
     pub anomalies: &'static [&'static str],
-    pub(super) flaw: Flaw,
+    pub(super) kind: BugKind,
 }
 
-/// A bug, as tested for in the code of a replica.
+/// Identifies an injected bug in the replica's code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Flaw {
+pub(super) enum BugKind {
     WriteOne,
     ReadOne,
     VersionTie,
     NoReadRepair,
     AckBeforeReplication,
-    AloneWhenCut,
+    ServesWhenIsolated,
 }
 
-/// No bug of the replicas has this name.
+/// The error returned when no replica bug has the given name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("node quorum-kv has no bug named {0:?}")]
-pub struct UnknownBug(pub String);
+pub struct UnknownBugError(pub String);
 
 /// All bugs of the replicas.
 pub const QUORUM_BUGS: &[QuorumBug] = &[
     QuorumBug {
         name: "write-one",
-        what: "Acknowledges a PUT after storing it locally (W=1), without checking its peers' \
+        description: "Acknowledges a PUT after storing it locally (W=1), without checking its peers' \
                versions.",
         caught_by: &["cut-off-writer"],
         items: &[
@@ -46,11 +46,11 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
             "cut-off",
         ],
         anomalies: &["stale-read"],
-        flaw: Flaw::WriteOne,
+        kind: BugKind::WriteOne,
     },
     QuorumBug {
         name: "read-one",
-        what: "R=1: serves a GET from its local state.",
+        description: "R=1: serves a GET from its local state.",
         caught_by: &["left-out-reader"],
         items: &[
             "peer0-left-out",
@@ -59,46 +59,46 @@ pub const QUORUM_BUGS: &[QuorumBug] = &[
             "cut-off",
         ],
         anomalies: &["stale-read"],
-        flaw: Flaw::ReadOne,
+        kind: BugKind::ReadOne,
     },
     QuorumBug {
         name: "version-tie",
-        what: "Omits the replica's name from versions, so two coordinators can pick the same one.",
+        description: "Omits the replica's name from versions, so two coordinators can pick the same one.",
         caught_by: &["concurrent-writers"],
         items: &["two-coordinators"],
         anomalies: &["stale-read", "version-tie"],
-        flaw: Flaw::VersionTie,
+        kind: BugKind::VersionTie,
     },
     QuorumBug {
         name: "no-read-repair",
-        what: "A GET does not write back a value that only one replica has, so the next GET can \
+        description: "A GET does not write back a value that only one replica has, so the next GET can \
                miss it.",
         caught_by: &["slow-writer"],
         items: &["slow-coordinator"],
         anomalies: &["stale-read"],
-        flaw: Flaw::NoReadRepair,
+        kind: BugKind::NoReadRepair,
     },
     QuorumBug {
         name: "ack-before-replication",
-        what: "Acknowledges a PUT immediately and replicates it half a second later.",
+        description: "Acknowledges a PUT immediately and replicates it half a second later.",
         caught_by: &["read-at-once", "killed-writer"],
         items: &["calm", "atomic", "two-coordinators", "slow-coordinator"],
         anomalies: &["stale-read"],
-        flaw: Flaw::AckBeforeReplication,
+        kind: BugKind::AckBeforeReplication,
     },
     QuorumBug {
         name: "alone-when-cut",
-        what: "Serves PUT and GET from its local state when it cannot reach any peer.",
+        description: "Serves PUT and GET from its local state when it cannot reach any peer.",
         caught_by: &["cut-off-writer", "cut-off-reader"],
         items: &["cut-off"],
         anomalies: &["stale-read"],
-        flaw: Flaw::AloneWhenCut,
+        kind: BugKind::ServesWhenIsolated,
     },
 ];
 
-/// The flaw of this name.
-pub(super) fn flaw_named(name: &str) -> Result<Flaw, UnknownBug> {
+/// Looks up a bug by its `--bug` name.
+pub(super) fn find_bug(name: &str) -> Result<BugKind, UnknownBugError> {
     let bug = QUORUM_BUGS.iter().find(|bug| bug.name == name);
-    bug.map(|bug| bug.flaw)
-        .ok_or_else(|| UnknownBug(name.to_owned()))
+    bug.map(|bug| bug.kind)
+        .ok_or_else(|| UnknownBugError(name.to_owned()))
 }

@@ -1,4 +1,4 @@
-//! `anti-entropy`: a replicated set, compared by digest before it is sent.
+//! `anti-entropy`: a replicated set whose replicas compare digests before they exchange elements.
 
 use std::collections::BTreeSet;
 
@@ -7,29 +7,30 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::element::Element;
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
 /// Interval at which a node offers its digest to a random peer.
-const OFFER_NS: u64 = 200_000_000;
+const OFFER_INTERVAL_NS: u64 = 200_000_000;
 const OFFER: &str = "offer";
 
-/// Nodes offer digests. One that gets a different digest sends its whole set, and gets back what it
-/// lacks. Messages between nodes are not acknowledged: a later offer makes up for a lost one.
+/// A set replicated by anti-entropy. Each node periodically offers its digest to a random peer. If
+/// the digests differ, the peer sends its whole set and gets back the elements that it lacks. Peer
+/// messages are not acknowledged, because a later offer makes up for a lost one.
 pub(super) struct AntiEntropy {
-    flaws: Flaws,
+    bugs: InjectedBug,
     set: BTreeSet<Element>,
-    arrivals: Vec<Element>,
-    offered: usize,
+    arrival_order: Vec<Element>,
+    received_count: usize,
 }
 
 #[derive(Deserialize)]
-struct NewMessage {
+struct BroadcastRequest {
     message: Element,
 }
 
 #[derive(Deserialize)]
-struct Sync {
+struct SyncRequest {
     remote_digest: Value,
     #[serde(default)]
     remote_messages: Option<BTreeSet<Element>>,
@@ -40,30 +41,31 @@ struct Offer {
     digest: String,
 }
 
-/// A message between nodes: elements, and whether the sender requests those that it lacks.
+/// A peer message that carries elements. If `wanted` is set, the receiver sends back the elements
+/// that are missing from it.
 #[derive(Serialize, Deserialize)]
-struct State {
+struct StateMessage {
     messages: BTreeSet<Element>,
     wanted: bool,
 }
 
 impl AntiEntropy {
-    pub(super) fn new(flaws: Flaws) -> Self {
+    pub(super) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             set: BTreeSet::new(),
-            arrivals: Vec::new(),
-            offered: 0,
+            arrival_order: Vec::new(),
+            received_count: 0,
         }
     }
 
-    /// A hash over the elements in ascending order, so that the order of arrival does not matter.
+    /// Hashes the elements in ascending order, so the digest does not depend on arrival order.
     fn digest(&self) -> String {
-        let hash = match self.flaws.0 {
-            Some(Flaw::DigestOfOrder) => hash(&self.arrivals),
-            Some(Flaw::DigestOfCount) => self.set.len() as u64,
-            Some(Flaw::DigestOfSum) => {
-                let numbers = self.set.iter().filter_map(|e| e.value().as_u64());
+        let hash = match self.bugs.0 {
+            Some(Bug::DigestOfOrder) => hash(&self.arrival_order),
+            Some(Bug::DigestOfCount) => self.set.len() as u64,
+            Some(Bug::DigestOfSum) => {
+                let numbers = self.set.iter().filter_map(|e| e.to_value().as_u64());
                 numbers.fold((self.set.len() as u64) << 48, u64::wrapping_add)
             }
             _ => hash(&self.set),
@@ -72,7 +74,7 @@ impl AntiEntropy {
     }
 
     fn accept(&mut self, ctx: &mut Context, element: Element) {
-        self.offered += 1;
+        self.received_count += 1;
         if !self.set.contains(&element) {
             ctx.store(&element);
             self.insert(element);
@@ -80,27 +82,27 @@ impl AntiEntropy {
     }
 
     fn insert(&mut self, element: Element) {
-        if self.flaws.has(Flaw::DigestOfOrder) {
-            self.arrivals.push(element.clone());
+        if self.bugs.has(Bug::DigestOfOrder) {
+            self.arrival_order.push(element.clone());
         }
         self.set.insert(element);
     }
 
     /// Handles a client's sync. A `remote_messages` of null is an empty set.
-    fn sync(&mut self, ctx: &mut Context, sync: Sync) -> Value {
+    fn sync(&mut self, ctx: &mut Context, sync: SyncRequest) -> Value {
         let remote = sync.remote_messages.unwrap_or_default();
         let same = sync.remote_digest.as_str() == Some(&self.digest());
-        if same && self.flaws.has(Flaw::SendsOnMatch) {
+        if same && self.bugs.has(Bug::SendsOnMatch) {
             return json!({"match": true, "transferred": 0, "local_messages": self.set});
         }
-        if same || self.flaws.has(Flaw::AlwaysMatches) {
+        if same || self.bugs.has(Bug::AlwaysMatches) {
             return json!({"match": true, "transferred": 0});
         }
-        let transferred = match self.flaws.has(Flaw::CountsReceived) {
+        let transferred = match self.bugs.has(Bug::CountsReceived) {
             true => remote.difference(&self.set).count(),
             false => self.set.difference(&remote).count(),
         };
-        if !self.flaws.has(Flaw::OneWaySync) {
+        if !self.bugs.has(Bug::OneWaySync) {
             for element in remote {
                 self.accept(ctx, element);
             }
@@ -108,29 +110,29 @@ impl AntiEntropy {
         json!({"match": false, "transferred": transferred, "local_messages": self.set})
     }
 
-    fn offer(&self, ctx: &mut Context) {
+    fn send_offer(&self, ctx: &mut Context) {
         let peers: Vec<_> = ctx.peers().map(str::to_owned).collect();
-        if !peers.is_empty() && !self.flaws.has(Flaw::NoGossip) {
+        if !peers.is_empty() && !self.bugs.has(Bug::NoGossip) {
             let peer = &peers[ctx.rng().random_range(0..peers.len())];
             ctx.send(peer, OFFER, json!({"digest": self.digest()}));
         }
     }
 
-    /// Merges the set of a peer; returns the elements that the peer lacks.
-    fn exchange(&mut self, ctx: &mut Context, theirs: BTreeSet<Element>) -> BTreeSet<Element> {
-        let lacking = self.set.difference(&theirs).cloned().collect();
+    /// Merges a peer's set and returns the elements that the peer lacks.
+    fn merge(&mut self, ctx: &mut Context, theirs: BTreeSet<Element>) -> BTreeSet<Element> {
+        let missing = self.set.difference(&theirs).cloned().collect();
         for element in theirs {
             self.accept(ctx, element);
         }
-        lacking
+        missing
     }
 }
 
-/// FNV-1a over the texts of the elements.
+/// Computes the 64-bit FNV-1a hash of the elements' JSON encodings, each followed by a newline.
 fn hash<'a>(elements: impl IntoIterator<Item = &'a Element>) -> u64 {
     let mut hash = 0xcbf2_9ce4_8422_2325_u64;
     for element in elements {
-        for byte in element.value().to_string().bytes().chain([b'\n']) {
+        for byte in element.to_value().to_string().bytes().chain([b'\n']) {
             hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
         }
     }
@@ -144,59 +146,59 @@ impl Node for AntiEntropy {
         }
     }
 
-    fn start(&mut self, ctx: &mut Context) {
+    fn on_start(&mut self, ctx: &mut Context) {
         if ctx.peers().next().is_some() {
-            ctx.set_timer(OFFER, OFFER_NS);
+            ctx.set_timer(OFFER, OFFER_INTERVAL_NS);
         }
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         match &*message.kind {
             "broadcast" => {
-                let NewMessage { message: element } = message.body()?;
+                let BroadcastRequest { message: element } = message.parse_body()?;
                 self.accept(ctx, element);
                 ctx.reply(message, "broadcast_ok", ());
             }
             "read" => ctx.reply(message, "read_ok", json!({ "messages": self.set })),
             "digest" => {
-                let count = match self.flaws.has(Flaw::CountsOffered) {
-                    true => self.offered,
+                let count = match self.bugs.has(Bug::CountsOffered) {
+                    true => self.received_count,
                     false => self.set.len(),
                 };
                 let body = json!({"digest": self.digest(), "count": count});
                 ctx.reply(message, "digest_ok", body);
             }
             "digest_sync" => {
-                let body = self.sync(ctx, message.body()?);
+                let body = self.sync(ctx, message.parse_body()?);
                 ctx.reply(message, "digest_sync_ok", body);
             }
-            other => return Err(Failure::not_supported(other)),
+            other => return Err(ErrorReply::not_supported(other)),
         }
         Ok(())
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         match &*message.kind {
             OFFER => {
-                let Offer { digest } = message.body()?;
+                let Offer { digest } = message.parse_body()?;
                 if digest != self.digest() {
                     let messages = self.set.clone();
                     ctx.send(
                         &message.src,
                         "state",
-                        State {
+                        StateMessage {
                             messages,
                             wanted: true,
                         },
                     );
                 }
             }
-            "state" if !self.flaws.has(Flaw::IgnoresPeerState) => {
-                let State { messages, wanted } = message.body()?;
-                let lacking = self.exchange(ctx, messages);
-                if wanted && !lacking.is_empty() {
-                    let state = State {
-                        messages: lacking,
+            "state" if !self.bugs.has(Bug::IgnoresPeerState) => {
+                let StateMessage { messages, wanted } = message.parse_body()?;
+                let missing = self.merge(ctx, messages);
+                if wanted && !missing.is_empty() {
+                    let state = StateMessage {
+                        messages: missing,
                         wanted: false,
                     };
                     ctx.send(&message.src, "state", state);
@@ -207,8 +209,8 @@ impl Node for AntiEntropy {
         Ok(())
     }
 
-    fn timer(&mut self, ctx: &mut Context, _name: &'static str) {
-        self.offer(ctx);
-        ctx.set_timer(OFFER, OFFER_NS);
+    fn on_timer(&mut self, ctx: &mut Context, _name: &'static str) {
+        self.send_offer(ctx);
+        ctx.set_timer(OFFER, OFFER_INTERVAL_NS);
     }
 }

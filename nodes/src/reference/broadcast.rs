@@ -1,4 +1,4 @@
-//! `broadcast` and `g-set`: every element reaches all nodes, by gossip along the topology.
+//! `broadcast` and `g-set`: delivers every element to all nodes by gossip along the topology.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,75 +7,76 @@ use serde_json::json;
 
 use crate::element::Element;
 use crate::outbox::Outbox;
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
 /// Time to wait for a topology before the node chooses its own.
 const TOPOLOGY_TIMEOUT_NS: u64 = 1_000_000_000;
-const NO_TOPOLOGY: &str = "no-topology";
-/// Number of nodes from which a star replaces the topology that is suggested: its paths are too
-/// long then, or its links too many.
-const STAR_FROM: usize = 20;
+const TOPOLOGY_TIMER: &str = "no-topology";
+/// The cluster size from which a star replaces the suggested topology, which would have too many
+/// hops or too many links.
+const MIN_STAR_NODES: usize = 20;
 
 /// The neighbours of each node.
 type Topology = BTreeMap<String, BTreeSet<String>>;
 
-/// Floods new messages to all neighbours, except the sender and the neighbours that it shares with
-/// this node: they get them from the sender, or from where the sender got them. Every message is
-/// stored before it is acknowledged, to clients and neighbours alike.
+/// A node that floods each new message to its neighbours. It skips the sender and the sender's
+/// neighbours, which receive the message on another path. Every message is persisted before it is
+/// acknowledged to a client or a neighbour.
 pub(super) struct Broadcast {
-    flaws: Flaws,
-    is_set: bool,
+    bugs: InjectedBug,
+    is_g_set: bool,
     topology: Topology,
     seen: BTreeSet<Element>,
-    repeated: Vec<Element>,
-    /// The last element from a client and its arrival time, for a bug.
+    duplicates: Vec<Element>,
+    /// The last element added by a client, with its arrival time in nanoseconds. Used only by an
+    /// injected bug.
     last_add: Option<(Element, u64)>,
     outbox: Outbox<Element>,
 }
 
 impl Broadcast {
-    /// With the messages of `g-set`, which has no topology.
-    pub(super) fn g_set(flaws: Flaws) -> Self {
+    /// Creates a node for the `g-set` workload, which does not send a topology.
+    pub(super) fn g_set(bugs: InjectedBug) -> Self {
         Self {
-            is_set: true,
-            ..Self::new(flaws)
+            is_g_set: true,
+            ..Self::new(bugs)
         }
     }
 
-    pub(super) fn new(flaws: Flaws) -> Self {
+    pub(super) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
-            is_set: false,
+            bugs,
+            is_g_set: false,
             topology: Topology::new(),
             seen: BTreeSet::new(),
-            repeated: Vec::new(),
+            duplicates: Vec::new(),
             last_add: None,
-            outbox: Outbox::new(flaws),
+            outbox: Outbox::new(bugs),
         }
     }
 
     fn accept(&mut self, ctx: &mut Context, element: Element, from: &str) {
-        self.outbox.settle(from, &element);
+        self.outbox.mark_delivered(from, &element);
         if self.seen.contains(&element) {
-            if self.flaws.has(Flaw::ListNotSet)
-                || self.flaws.has(Flaw::AppendsRepeatedAdds) && from.is_empty()
+            if self.bugs.has(Bug::ListNotSet)
+                || self.bugs.has(Bug::AppendsRepeatedAdds) && from.is_empty()
             {
-                self.repeated.push(element);
+                self.duplicates.push(element);
             }
             return;
         }
         ctx.store(&element);
-        let served = self.topology.get(from);
+        let sender_neighbours = self.topology.get(from);
         self.outbox.push_if(&element, |peer| {
-            peer != from && !served.is_some_and(|served| served.contains(peer))
+            peer != from && !sender_neighbours.is_some_and(|neighbours| neighbours.contains(peer))
         });
         self.seen.insert(element);
     }
 
     /// Sets the topology. If it has changed, all messages are queued for all neighbours.
     fn set_topology(&mut self, ctx: &mut Context, topology: Topology) {
-        ctx.cancel_timer(NO_TOPOLOGY);
+        ctx.cancel_timer(TOPOLOGY_TIMER);
         if self.topology != topology {
             let mine = topology.get(ctx.node_id()).into_iter().flatten();
             let neighbours: Vec<_> = mine.cloned().collect();
@@ -92,14 +93,14 @@ impl Broadcast {
     }
 }
 
-fn is_large(ctx: &Context) -> bool {
-    ctx.peers().count() + 1 >= STAR_FROM
+fn is_large_cluster(ctx: &Context) -> bool {
+    ctx.peers().count() + 1 >= MIN_STAR_NODES
 }
 
-/// The topology where none is suggested: all nodes are neighbours, unless they are many.
-fn own_topology(ctx: &Context) -> Topology {
-    if is_large(ctx) {
-        return star(ctx);
+/// Returns the topology to use if none is suggested: a full mesh, or a star in a large cluster.
+fn default_topology(ctx: &Context) -> Topology {
+    if is_large_cluster(ctx) {
+        return star_topology(ctx);
     }
     let ids = || ctx.peers().chain([ctx.node_id()]);
     let others = |id: &str| {
@@ -111,24 +112,24 @@ fn own_topology(ctx: &Context) -> Topology {
     ids().map(|id| (id.to_owned(), others(id))).collect()
 }
 
-/// The topology in which the first node is the only neighbour of all others.
-fn star(ctx: &Context) -> Topology {
+/// Returns this node's entry of a star topology whose hub is the first node.
+fn star_topology(ctx: &Context) -> Topology {
     let hub = ctx.primary().to_owned();
     let all = ctx.peers().chain([ctx.node_id()]).map(str::to_owned);
     match hub == ctx.node_id() {
         true => [(hub.clone(), all.filter(|id| *id != hub).collect())].into(),
-        // A leaf needs no other entry than its own.
+        // A leaf needs only its own entry.
         false => [(ctx.node_id().to_owned(), [hub].into())].into(),
     }
 }
 
 #[derive(Deserialize)]
-struct Neighbours {
+struct TopologyRequest {
     topology: Topology,
 }
 
 #[derive(Deserialize)]
-struct NewMessage {
+struct BroadcastRequest {
     #[serde(alias = "element")]
     message: Element,
 }
@@ -143,30 +144,30 @@ impl Node for Broadcast {
         self.seen.extend(serde_json::from_str::<Element>(record));
     }
 
-    fn start(&mut self, ctx: &mut Context) {
-        match self.is_set {
-            true => self.set_topology(ctx, own_topology(ctx)),
-            false => ctx.set_timer(NO_TOPOLOGY, TOPOLOGY_TIMEOUT_NS),
+    fn on_start(&mut self, ctx: &mut Context) {
+        match self.is_g_set {
+            true => self.set_topology(ctx, default_topology(ctx)),
+            false => ctx.set_timer(TOPOLOGY_TIMER, TOPOLOGY_TIMEOUT_NS),
         }
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         match &*message.kind {
             "topology" => {
-                let topology = match is_large(ctx) {
-                    true => star(ctx),
-                    false => message.body::<Neighbours>()?.topology,
+                let topology = match is_large_cluster(ctx) {
+                    true => star_topology(ctx),
+                    false => message.parse_body::<TopologyRequest>()?.topology,
                 };
                 self.set_topology(ctx, topology);
                 ctx.reply(message, "topology_ok", ());
             }
             "broadcast" | "add" => {
-                let NewMessage { message: element } = message.body()?;
+                let BroadcastRequest { message: element } = message.parse_body()?;
                 let element = match message.msg_id {
-                    Some(id) if self.flaws.has(Flaw::KeepsMsgId) => json!(id).into(),
+                    Some(id) if self.bugs.has(Bug::KeepsMsgId) => json!(id).into(),
                     _ => element,
                 };
-                if self.flaws.has(Flaw::ShowsOnlyLastAdd) {
+                if self.bugs.has(Bug::ShowsOnlyLastAdd) {
                     self.last_add = Some((element.clone(), ctx.now_ns()));
                 }
                 self.accept(ctx, element, "");
@@ -174,26 +175,26 @@ impl Node for Broadcast {
                 self.flush(ctx);
             }
             "read" => {
-                if self.flaws.has(Flaw::InventsElement) {
+                if self.bugs.has(Bug::InventsElement) {
                     self.seen.insert(json!(-1).into());
                 }
                 let all: Vec<&Element> = match &self.last_add {
                     Some((last, at_ns)) if ctx.now_ns() < at_ns + 50_000_000 => vec![last],
-                    _ => self.seen.iter().chain(&self.repeated).collect(),
+                    _ => self.seen.iter().chain(&self.duplicates).collect(),
                 };
-                let field = if self.is_set { "value" } else { "messages" };
+                let field = if self.is_g_set { "value" } else { "messages" };
                 ctx.reply(message, "read_ok", BTreeMap::from([(field, all)]));
             }
-            other => return Err(Failure::not_supported(other)),
+            other => return Err(ErrorReply::not_supported(other)),
         }
         Ok(())
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind == "gossip" {
-            let Gossip { messages } = message.body()?;
-            let is_deaf = self.flaws.has(Flaw::FirstIsDeaf) && ctx.primary() == ctx.node_id();
-            for element in messages.into_iter().filter(|_| !is_deaf) {
+            let Gossip { messages } = message.parse_body()?;
+            let ignores_gossip = self.bugs.has(Bug::FirstIsDeaf) && ctx.primary() == ctx.node_id();
+            for element in messages.into_iter().filter(|_| !ignores_gossip) {
                 self.accept(ctx, element, &message.src);
             }
             ctx.reply(message, "gossip_ok", ());
@@ -202,14 +203,14 @@ impl Node for Broadcast {
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
-        self.outbox.answered(call);
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
+        self.outbox.on_reply(call);
         self.flush(ctx);
     }
 
-    fn timer(&mut self, ctx: &mut Context, name: &'static str) {
-        if name == NO_TOPOLOGY {
-            self.set_topology(ctx, own_topology(ctx));
+    fn on_timer(&mut self, ctx: &mut Context, name: &'static str) {
+        if name == TOPOLOGY_TIMER {
+            self.set_topology(ctx, default_topology(ctx));
         }
         self.flush(ctx);
     }

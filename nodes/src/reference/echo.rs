@@ -1,19 +1,19 @@
-//! `echo`: sends back what it was sent.
+//! `echo`: replies to each request with the request's payload.
 
 use protocol::RawValue;
 use serde::{Deserialize, Serialize};
 
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
-/// The node; only the bugs need its state.
+/// The echo node. Its state is used only by injected bugs.
 pub(super) struct Echo {
-    flaws: Flaws,
+    bugs: InjectedBug,
     previous: Option<Box<RawValue>>,
     requests: u64,
 }
 
-/// The field that request and reply share, byte for byte.
+/// The body of both request and reply. The payload is copied byte for byte.
 #[derive(Serialize, Deserialize)]
 struct Body<'a> {
     #[serde(borrow)]
@@ -21,24 +21,24 @@ struct Body<'a> {
 }
 
 impl Echo {
-    pub(super) fn new(flaws: Flaws) -> Self {
+    pub(super) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             previous: None,
             requests: 0,
         }
     }
 
-    /// The reply of a node with a bug; `None` if it does not reply.
-    fn mangled(&mut self, echo: &RawValue) -> Option<Box<RawValue>> {
+    /// Returns the payload as changed by the injected bug, or `None` to drop the reply.
+    fn apply_bug(&mut self, echo: &RawValue) -> Option<Box<RawValue>> {
         self.requests += 1;
-        let echo = match self.flaws.0 {
-            Some(Flaw::EchoesPrevious) => {
+        let echo = match self.bugs.0 {
+            Some(Bug::EchoesPrevious) => {
                 let previous = self.previous.replace(echo.to_owned());
                 return previous.or_else(|| Some(echo.to_owned()));
             }
-            Some(Flaw::CutsText) => cut(echo),
-            Some(Flaw::SkipsEveryTenth) if self.requests.is_multiple_of(10) => return None,
+            Some(Bug::CutsText) => truncate(echo),
+            Some(Bug::SkipsEveryTenth) if self.requests.is_multiple_of(10) => return None,
             _ => None,
         }
         .unwrap_or_else(|| echo.to_owned());
@@ -46,22 +46,22 @@ impl Echo {
     }
 }
 
-/// The first eight characters of a text.
-fn cut(echo: &RawValue) -> Option<Box<RawValue>> {
+/// Truncates a JSON string to eight characters. Returns `None` for other JSON values.
+fn truncate(echo: &RawValue) -> Option<Box<RawValue>> {
     let text: String = serde_json::from_str(echo.get()).ok()?;
     let short: String = text.chars().take(8).collect();
     serde_json::value::to_raw_value(&short).ok()
 }
 
 impl Node for Echo {
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind != "echo" {
-            return Err(Failure::not_supported(&message.kind));
+            return Err(ErrorReply::not_supported(&message.kind));
         }
-        let Body { echo } = message.body()?;
-        if self.flaws.0.is_none() {
+        let Body { echo } = message.parse_body()?;
+        if self.bugs.0.is_none() {
             ctx.reply(message, "echo_ok", Body { echo });
-        } else if let Some(echo) = self.mangled(echo) {
+        } else if let Some(echo) = self.apply_bug(echo) {
             ctx.reply(message, "echo_ok", Body { echo: &echo });
         }
         Ok(())

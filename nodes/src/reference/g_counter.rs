@@ -1,76 +1,76 @@
-//! `g-counter` and `pn-counter`: counters that are added to and subtracted from, as CRDTs.
+//! `g-counter` and `pn-counter`: grow-only and positive-negative counter CRDTs.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::outbox::Outbox;
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
-/// Every node gossips the totals of what was added and of what was subtracted at itself. Totals
-/// only grow, so a merge takes the maximum, however late or often a total arrives. The value of the
-/// counter is their sum.
+/// A counter CRDT. Each node gossips the totals of its own increments and decrements. Totals only
+/// grow, so merging by maximum tolerates late and duplicate messages. The counter's value is the
+/// sum of all increments minus the sum of all decrements.
 pub(super) struct Counter {
-    flaws: Flaws,
-    only_grows: bool,
-    /// By node; what was subtracted has a total of its own.
+    bugs: InjectedBug,
+    is_grow_only: bool,
+    /// The totals by node ID. The key of a decrement total starts with `DECREMENT_PREFIX`.
     totals: BTreeMap<String, i128>,
     outbox: Outbox<String>,
-    /// Number of requests, and when the last add came, for bugs.
+    /// The number of client requests. This and the following fields are used only by injected bugs.
     requests: u64,
-    added_ns: Option<u64>,
+    last_add_ns: Option<u64>,
     last_delta: i64,
 }
 
-/// The format of gossip and storage.
+/// The body of a gossip message or storage record.
 #[derive(Serialize, Deserialize)]
 struct Totals {
     totals: BTreeMap<String, i128>,
 }
 
 #[derive(Deserialize)]
-struct Add {
+struct AddRequest {
     delta: i64,
 }
 
 #[derive(Serialize)]
-struct Sum {
+struct ReadResponse {
     value: i128,
 }
 
-/// Marks the totals of what was subtracted.
-const MINUS: char = '-';
+/// The key prefix of decrement totals.
+const DECREMENT_PREFIX: char = '-';
 
 impl Counter {
-    /// A counter that refuses to subtract.
-    pub(super) fn growing(flaws: Flaws) -> Self {
+    /// Creates a counter that rejects negative deltas.
+    pub(super) fn grow_only(bugs: InjectedBug) -> Self {
         Self {
-            only_grows: true,
-            ..Self::new(flaws)
+            is_grow_only: true,
+            ..Self::new(bugs)
         }
     }
 
-    pub(super) fn new(flaws: Flaws) -> Self {
+    pub(super) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
-            only_grows: false,
+            bugs,
+            is_grow_only: false,
             totals: BTreeMap::new(),
-            outbox: Outbox::new(flaws),
+            outbox: Outbox::new(bugs),
             requests: 0,
-            added_ns: None,
+            last_add_ns: None,
             last_delta: 0,
         }
     }
 
     fn add(&mut self, ctx: &mut Context, delta: i64) {
-        let owner = match self.flaws.has(Flaw::OneTotalForAll) {
+        let owner = match self.bugs.has(Bug::OneTotalForAll) {
             true => "all".to_owned(),
             false => ctx.node_id().to_owned(),
         };
-        let has_one_total = self.flaws.has(Flaw::NetTotals);
+        let has_one_total = self.bugs.has(Bug::NetTotals);
         let (owner, delta) = match delta < 0 && !has_one_total {
-            true => (format!("{MINUS}{owner}"), -i128::from(delta)),
+            true => (format!("{DECREMENT_PREFIX}{owner}"), -i128::from(delta)),
             false => (owner, i128::from(delta)),
         };
         let total = self.totals.entry(owner.clone()).or_default();
@@ -81,14 +81,14 @@ impl Counter {
         self.outbox.push(&owner);
     }
 
-    /// Merges the totals of other nodes; returns whether any changed.
+    /// Merges the totals from another node. Returns whether any total changed.
     fn merge(&mut self, received: &Totals) -> bool {
         let mut changed = false;
         for (owner, theirs) in &received.totals {
             let ours = self.totals.entry(owner.clone()).or_default();
-            let merged = match self.flaws.0 {
-                Some(Flaw::LastTotalWins) => *theirs,
-                Some(Flaw::AddsTotals) => ours.saturating_add(*theirs),
+            let merged = match self.bugs.0 {
+                Some(Bug::LastTotalWins) => *theirs,
+                Some(Bug::AddsTotals) => ours.saturating_add(*theirs),
                 _ => *theirs.max(ours),
             };
             changed |= merged != *ours;
@@ -118,62 +118,62 @@ impl Node for Counter {
         }
     }
 
-    fn start(&mut self, ctx: &mut Context) {
+    fn on_start(&mut self, ctx: &mut Context) {
         let peers: Vec<_> = ctx.peers().map(str::to_owned).collect();
         let backlog: Vec<_> = self.totals.keys().cloned().collect();
         self.outbox.set_peers(ctx, &peers, &backlog);
         self.flush(ctx);
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         self.requests += 1;
         match &*message.kind {
             "add" => {
-                let Add { delta } = message.body()?;
-                if delta < 0 && self.only_grows {
-                    return Err(Failure::malformed("this counter only grows"));
+                let AddRequest { delta } = message.parse_body()?;
+                if delta < 0 && self.is_grow_only {
+                    return Err(ErrorReply::malformed("this counter only grows"));
                 }
                 self.add(ctx, delta);
-                self.added_ns = Some(ctx.now_ns());
+                self.last_add_ns = Some(ctx.now_ns());
                 self.last_delta = delta;
-                match self.flaws.has(Flaw::CountsRefused) && self.requests.is_multiple_of(5) {
-                    true => ctx.reply_error(message, &Failure::unavailable("busy")),
+                match self.bugs.has(Bug::CountsRefused) && self.requests.is_multiple_of(5) {
+                    true => ctx.reply_error(message, &ErrorReply::unavailable("busy")),
                     false => ctx.reply(message, "add_ok", ()),
                 }
                 self.flush(ctx);
             }
-            "read" if self.flaws.has(Flaw::StopsReading) && self.requests > 20 => {
-                return Err(Failure::unavailable("compacting"));
+            "read" if self.bugs.has(Bug::StopsReading) && self.requests > 20 => {
+                return Err(ErrorReply::unavailable("compacting"));
             }
             "read" => {
                 let signed = self.totals.iter().map(|(owner, total)| {
-                    let is_subtracted = owner.starts_with(MINUS);
+                    let is_subtracted = owner.starts_with(DECREMENT_PREFIX);
                     if is_subtracted { -total } else { *total }
                 });
                 let mut value = signed.fold(0, i128::saturating_add);
                 let is_recent = |at_ns| ctx.now_ns() < at_ns + 50_000_000;
                 match self
-                    .flaws
+                    .bugs
                     .0
-                    .filter(|_| self.added_ns.is_some_and(is_recent))
+                    .filter(|_| self.last_add_ns.is_some_and(is_recent))
                 {
-                    Some(Flaw::OvershootsBriefly) => value = value.saturating_mul(2),
-                    Some(Flaw::HidesLastAdd) => value -= i128::from(self.last_delta),
-                    Some(Flaw::HidesPeerUpdates) => {
+                    Some(Bug::OvershootsBriefly) => value = value.saturating_mul(2),
+                    Some(Bug::HidesLastAdd) => value -= i128::from(self.last_delta),
+                    Some(Bug::HidesPeerUpdates) => {
                         value = self.totals.get(ctx.node_id()).copied().unwrap_or_default();
                     }
                     _ => {}
                 }
-                ctx.reply(message, "read_ok", Sum { value });
+                ctx.reply(message, "read_ok", ReadResponse { value });
             }
-            other => return Err(Failure::not_supported(other)),
+            other => return Err(ErrorReply::not_supported(other)),
         }
         Ok(())
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind == "gossip" {
-            let received: Totals = message.body()?;
+            let received: Totals = message.parse_body()?;
             if self.merge(&received) {
                 ctx.store(&received);
             }
@@ -182,12 +182,12 @@ impl Node for Counter {
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
-        self.outbox.answered(call);
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
+        self.outbox.on_reply(call);
         self.flush(ctx);
     }
 
-    fn timer(&mut self, ctx: &mut Context, _name: &'static str) {
+    fn on_timer(&mut self, ctx: &mut Context, _name: &'static str) {
         self.flush(ctx);
     }
 }

@@ -7,21 +7,21 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value, json};
 
 use super::timestamp;
-use crate::element::by_text;
+use crate::element::compare_by_json;
 use crate::outbox::Outbox;
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
-/// Nodes gossip the entries that clients write. Of two entries for a key, the one with the greater
-/// timestamp wins; ties are broken by the greater text of the value. So all nodes converge to the
-/// same entry, whatever the order of delivery.
+/// A last-writer-wins store whose nodes gossip the entries that clients write. The entry with the
+/// greater timestamp wins, and ties go to the value with the greater JSON encoding. All nodes
+/// therefore converge regardless of delivery order.
 pub(super) struct LwwKv {
-    flaws: Flaws,
+    bugs: InjectedBug,
     entries: BTreeMap<String, Entry>,
     outbox: Outbox<String>,
 }
 
-/// A value and the timestamp of its write, in seconds, verbatim.
+/// A value and its write timestamp in seconds. The timestamp is kept exactly as received.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Entry {
     value: Value,
@@ -29,108 +29,108 @@ struct Entry {
 }
 
 impl Entry {
-    fn beats(&self, other: &Self, flaws: Flaws) -> bool {
+    fn supersedes(&self, other: &Self, bugs: InjectedBug) -> bool {
         let order = number::compare(&self.ts, &other.ts);
-        match flaws.0 {
-            Some(Flaw::FirstArrivalStays) => false,
-            Some(Flaw::LastArrivalWins) => true,
-            Some(Flaw::TieKeepsMine) => order.is_gt(),
+        match bugs.0 {
+            Some(Bug::FirstArrivalStays) => false,
+            Some(Bug::LastArrivalWins) => true,
+            Some(Bug::TieKeepsMine) => order.is_gt(),
             _ => order
-                .then_with(|| by_text(&self.value, &other.value))
+                .then_with(|| compare_by_json(&self.value, &other.value))
                 .is_gt(),
         }
     }
 }
 
-/// The format of gossip, `kv_merge` and storage.
+/// The body of a gossip message, `kv_merge` request or storage record.
 #[derive(Serialize, Deserialize)]
 struct Entries {
     entries: BTreeMap<String, Entry>,
 }
 
 #[derive(Deserialize)]
-struct Write {
+struct WriteRequest {
     key: String,
     value: Value,
 }
 
 #[derive(Deserialize)]
-struct Read {
+struct ReadRequest {
     key: String,
 }
 
 impl LwwKv {
-    pub(super) fn new(flaws: Flaws) -> Self {
+    pub(super) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             entries: BTreeMap::new(),
-            outbox: Outbox::new(flaws),
+            outbox: Outbox::new(bugs),
         }
     }
 
-    /// The name of a key, as it is stored.
-    fn name(&self, key: String) -> String {
-        match self.flaws.has(Flaw::FoldsCase) {
+    /// Returns the key to store, which differs from `key` only with an injected bug.
+    fn stored_key(&self, key: String) -> String {
+        match self.bugs.has(Bug::FoldsCase) {
             true => key.to_lowercase(),
             false => key,
         }
     }
 
-    /// A value, as it is stored.
-    fn copy(&self, value: Value) -> Value {
-        match (self.flaws.0, value.as_str()) {
-            (Some(Flaw::TrimsValues), Some(text)) => text.trim().into(),
-            (Some(Flaw::DigitsAreNumbers), Some(text)) => {
+    /// Returns the value to store, which differs from `value` only with an injected bug.
+    fn stored_value(&self, value: Value) -> Value {
+        match (self.bugs.0, value.as_str()) {
+            (Some(Bug::TrimsValues), Some(text)) => text.trim().into(),
+            (Some(Bug::DigitsAreNumbers), Some(text)) => {
                 text.parse::<u64>().map_or(value, Value::from)
             }
             _ => value,
         }
     }
 
-    /// Writes a value with a greater timestamp than that of the known entry, even if that is from a
-    /// clock that is ahead.
-    fn write(&mut self, ctx: &mut Context, key: &str, value: Value) -> Result<Number, Failure> {
-        let known = match self.flaws.has(Flaw::TrustsClock) {
+    /// Writes a value and returns its timestamp. The timestamp exceeds that of the current entry,
+    /// even if that entry came from a clock that runs ahead.
+    fn write(&mut self, ctx: &mut Context, key: &str, value: Value) -> Result<Number, ErrorReply> {
+        let known = match self.bugs.has(Bug::TrustsClock) {
             true => None,
             false => self.entries.get(key).map(|entry| &entry.ts),
         };
-        let wall_ns = match self.flaws.0 {
-            Some(Flaw::FirstWriteWins) if known.is_some() => {
-                return Ok(timestamp::at(
+        let wall_ns = match self.bugs.0 {
+            Some(Bug::FirstWriteWins) if known.is_some() => {
+                return Ok(timestamp::from_nanos(
                     u64::from(u32::MAX).saturating_sub(ctx.now_ns()),
                 ));
             }
-            Some(Flaw::CountsWrites) => 0,
+            Some(Bug::CountsWrites) => 0,
             _ => ctx.wall_ns(),
         };
-        let ts = timestamp::after(known, wall_ns)
-            .ok_or_else(|| Failure::abort("No timestamp is greater than the one of this key"))?;
+        let ts = timestamp::next_after(known, wall_ns)
+            .ok_or_else(|| ErrorReply::abort("No timestamp is greater than the one of this key"))?;
         let entry = Entry {
             value,
             ts: ts.clone(),
         };
-        self.keep(ctx, key, entry);
+        self.store(ctx, key, entry);
         self.outbox.push(&key.to_owned());
         Ok(ts)
     }
 
-    /// Merges entries; returns the keys of those that win over the known ones.
+    /// Merges entries and returns the keys that were updated.
     fn merge(&mut self, ctx: &mut Context, received: Entries) -> Vec<String> {
         let mut updated = Vec::new();
         for (key, mut entry) in received.entries {
-            if self.flaws.has(Flaw::StampsMerges) {
-                entry.ts = timestamp::at(ctx.wall_ns());
+            if self.bugs.has(Bug::StampsMerges) {
+                entry.ts = timestamp::from_nanos(ctx.wall_ns());
             }
             let known = self.entries.get(&key);
-            if known.is_none_or(|known| entry.beats(known, self.flaws)) {
-                self.keep(ctx, &key, entry);
+            if known.is_none_or(|known| entry.supersedes(known, self.bugs)) {
+                self.store(ctx, &key, entry);
                 updated.push(key);
             }
         }
         updated
     }
 
-    fn keep(&mut self, ctx: &mut Context, key: &str, entry: Entry) {
+    fn store(&mut self, ctx: &mut Context, key: &str, entry: Entry) {
         let record = Entries {
             entries: BTreeMap::from([(key.to_owned(), entry.clone())]),
         };
@@ -153,74 +153,78 @@ impl LwwKv {
 
 impl Node for LwwKv {
     fn recover(&mut self, record: &str) {
-        // Records are in the order of updates: the last one is current.
+        // Records are in update order, so the last one for a key wins.
         if let Ok(record) = serde_json::from_str::<Entries>(record) {
             self.entries.extend(record.entries);
         }
     }
 
-    fn start(&mut self, ctx: &mut Context) {
+    fn on_start(&mut self, ctx: &mut Context) {
         let peers: Vec<_> = ctx.peers().map(str::to_owned).collect();
         let backlog: Vec<_> = self.entries.keys().cloned().collect();
         self.outbox.set_peers(ctx, &peers, &backlog);
         self.flush(ctx);
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         match &*message.kind {
             "write" => {
-                let Write { key, value } = message.body()?;
-                let ts = self.write(ctx, &self.name(key), self.copy(value))?;
+                let WriteRequest { key, value } = message.parse_body()?;
+                let ts = self.write(ctx, &self.stored_key(key), self.stored_value(value))?;
                 ctx.reply(message, "write_ok", json!({ "ts": ts }));
                 self.flush(ctx);
             }
             "kv_read" => {
-                let Read { key } = message.body()?;
-                let is_there =
-                    |entry: &&Entry| entry.value != "" || !self.flaws.has(Flaw::EmptyIsMissing);
-                let body = match self.entries.get(&self.name(key.clone())).filter(is_there) {
+                let ReadRequest { key } = message.parse_body()?;
+                let is_present =
+                    |entry: &&Entry| entry.value != "" || !self.bugs.has(Bug::EmptyIsMissing);
+                let body = match self
+                    .entries
+                    .get(&self.stored_key(key.clone()))
+                    .filter(is_present)
+                {
                     Some(Entry { value, ts }) => json!({"key": key, "value": value, "ts": ts}),
-                    None if self.flaws.has(Flaw::MissingIsNull) => {
+                    None if self.bugs.has(Bug::MissingIsNull) => {
                         json!({"key": key, "value": null, "ts": 0})
                     }
-                    None => return Err(Failure::no_such_key()),
+                    None => return Err(ErrorReply::key_does_not_exist()),
                 };
                 ctx.reply(message, "kv_read_ok", body);
             }
             "kv_merge" => {
-                let received: Entries = message.body()?;
+                let received: Entries = message.parse_body()?;
                 let offered = received.entries.len();
                 let updated = self.merge(ctx, received);
                 for key in &updated {
                     self.outbox.push(key);
                 }
-                let count = match self.flaws.has(Flaw::CountsOffered) {
+                let count = match self.bugs.has(Bug::CountsOffered) {
                     true => offered,
                     false => updated.len(),
                 };
                 ctx.reply(message, "kv_merge_ok", json!({ "updated": count }));
                 self.flush(ctx);
             }
-            other => return Err(Failure::not_supported(other)),
+            other => return Err(ErrorReply::not_supported(other)),
         }
         Ok(())
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind == "gossip" {
-            let received: Entries = message.body()?;
+            let received: Entries = message.parse_body()?;
             self.merge(ctx, received);
             ctx.reply(message, "gossip_ok", ());
         }
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
-        self.outbox.answered(call);
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
+        self.outbox.on_reply(call);
         self.flush(ctx);
     }
 
-    fn timer(&mut self, ctx: &mut Context, _name: &'static str) {
+    fn on_timer(&mut self, ctx: &mut Context, _name: &'static str) {
         self.flush(ctx);
     }
 }

@@ -1,4 +1,4 @@
-//! The reference nodes: one file each, correct under every fault.
+//! The reference nodes. Unless a bug is injected, each is correct under every fault.
 
 mod anti_entropy;
 mod broadcast;
@@ -18,17 +18,17 @@ mod vector_kv;
 use protocol::Service;
 
 use crate::state_machine::{Kv, Lists, Logs};
-use crate::zoo::{BUGS, Flaw, Flaws};
-use crate::{Instance, Node, Setup};
+use crate::zoo::{BUGS, Bug, InjectedBug};
+use crate::{Instance, InstanceConfig, Node};
 
-/// A reference node.
+/// The name, description and constructor of a reference node.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeDef {
-    /// Its name, which is also the name of its workload.
+    /// The name of the node, which is also the name of its workload.
     pub name: &'static str,
     /// A short description.
     pub title: &'static str,
-    new: fn(Flaws) -> Box<dyn Node>,
+    new: fn(InjectedBug) -> Box<dyn Node>,
 }
 
 /// All reference nodes.
@@ -36,139 +36,144 @@ pub const NODES: &[NodeDef] = &[
     NodeDef {
         name: "echo",
         title: "Echoes each request",
-        new: |flaws| Box::new(echo::Echo::new(flaws)),
+        new: |bugs| Box::new(echo::Echo::new(bugs)),
     },
     NodeDef {
         name: "unique-ids",
         title: "Generates globally unique IDs",
-        new: |flaws| Box::new(unique_ids::UniqueIds::new(flaws)),
+        new: |bugs| Box::new(unique_ids::UniqueIds::new(bugs)),
     },
     NodeDef {
         name: "broadcast",
         title: "Broadcasts messages to all nodes along a topology",
-        new: |flaws| Box::new(broadcast::Broadcast::new(flaws)),
+        new: |bugs| Box::new(broadcast::Broadcast::new(bugs)),
     },
     NodeDef {
         name: "g-set",
         title: "Grow-only set",
-        new: |flaws| Box::new(broadcast::Broadcast::g_set(flaws)),
+        new: |bugs| Box::new(broadcast::Broadcast::g_set(bugs)),
     },
     NodeDef {
         name: "g-counter",
         title: "Grow-only counter",
-        new: |flaws| Box::new(g_counter::Counter::growing(flaws)),
+        new: |bugs| Box::new(g_counter::Counter::grow_only(bugs)),
     },
     NodeDef {
         name: "pn-counter",
         title: "Counter with increments and decrements",
-        new: |flaws| Box::new(g_counter::Counter::new(flaws)),
+        new: |bugs| Box::new(g_counter::Counter::new(bugs)),
     },
     NodeDef {
         name: "lin-kv",
         title: "Linearizable key-value store, replicated with Raft",
-        new: |flaws| Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
+        new: |bugs| Box::new(raft::Raft::new(bugs, Kv::new(bugs))),
     },
     NodeDef {
         name: "raft",
         title: "Same as lin-kv, with Raft-specific bugs for --bug",
-        new: |flaws| match flaws.has(Flaw::UsesService) {
-            true => Box::new(proxy::Proxy::new(flaws, Service::LinKv)),
-            false => Box::new(raft::Raft::new(flaws, Kv::new(flaws))),
+        new: |bugs| match bugs.has(Bug::UsesService) {
+            true => Box::new(proxy::Proxy::new(bugs, Service::LinKv)),
+            false => Box::new(raft::Raft::new(bugs, Kv::new(bugs))),
         },
     },
     NodeDef {
         name: "kafka",
         title: "Kafka-style logs with a single primary",
-        new: |flaws| Box::new(primary::Primary::new(flaws, Logs::new(flaws))),
+        new: |bugs| Box::new(primary::Primary::new(bugs, Logs::new(bugs))),
     },
     NodeDef {
         name: "txn-list-append",
         title: "Strict serializable transactions with a single primary",
-        new: |flaws| Box::new(primary::Primary::new(flaws, Lists::new(flaws))),
+        new: |bugs| Box::new(primary::Primary::new(bugs, Lists::new(bugs))),
     },
     NodeDef {
         name: "txn-rw-register",
         title: "Totally available, read committed transactions",
-        new: |flaws| Box::new(txn_rw_register::Registers::new(flaws)),
+        new: |bugs| Box::new(txn_rw_register::Registers::new(bugs)),
     },
     NodeDef {
         name: "lww-kv",
         title: "Last-writer-wins key-value store",
-        new: |flaws| Box::new(lww_kv::LwwKv::new(flaws)),
+        new: |bugs| Box::new(lww_kv::LwwKv::new(bugs)),
     },
     NodeDef {
         name: "vector-kv",
         title: "Key-value store with vector clocks and siblings",
-        new: |flaws| Box::new(vector_kv::VectorKv::new(flaws)),
+        new: |bugs| Box::new(vector_kv::VectorKv::new(bugs)),
     },
     NodeDef {
         name: "anti-entropy",
         title: "Set with digest-based anti-entropy",
-        new: |flaws| Box::new(anti_entropy::AntiEntropy::new(flaws)),
+        new: |bugs| Box::new(anti_entropy::AntiEntropy::new(bugs)),
     },
     NodeDef {
         name: "seq-kv",
         title: "Forwards requests to the seq-kv service",
-        new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::SeqKv)),
+        new: |bugs| Box::new(proxy::Proxy::new(bugs, Service::SeqKv)),
     },
     NodeDef {
         name: "lww-kv-service",
         title: "Forwards requests to the lww-kv service",
-        new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::LwwKv)),
+        new: |bugs| Box::new(proxy::Proxy::new(bugs, Service::LwwKv)),
     },
     NodeDef {
         name: "lin-tso",
         title: "Forwards requests to the lin-tso service",
-        new: |flaws| Box::new(proxy::Proxy::new(flaws, Service::LinTso)),
+        new: |bugs| Box::new(proxy::Proxy::new(bugs, Service::LinTso)),
     },
 ];
 
-/// Why a node could not be built.
+/// The error returned when a node or bug name is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum UnknownNode {
+pub enum BuildNodeError {
     /// No reference node has this name.
     #[error("there is no node named {0:?}")]
-    Name(String),
+    UnknownNode(String),
     /// The node has no such bug.
     #[error("node {node} has no bug named {bug:?}")]
-    Bug {
-        /// The node.
+    UnknownBug {
+        /// The name of the node.
         node: &'static str,
-        /// The bug asked for.
+        /// The requested bug name.
         bug: String,
     },
 }
 
-/// Builds a reference node, with a bug if one is named.
+/// Builds the reference node `name`, optionally with the injected bug named `bug`.
 ///
 /// # Errors
-/// When there is no node of this name, or no such bug in it.
-pub fn build(name: &str, bug: Option<&str>, setup: Setup) -> Result<Instance, UnknownNode> {
-    let unknown = || UnknownNode::Name(name.to_owned());
+///
+/// Fails if there is no such node, or if the node has no such bug.
+pub fn build(
+    name: &str,
+    bug: Option<&str>,
+    setup: InstanceConfig,
+) -> Result<Instance, BuildNodeError> {
+    let unknown = || BuildNodeError::UnknownNode(name.to_owned());
     let def = NODES.iter().find(|n| n.name == name).ok_or_else(unknown)?;
-    let flaws = match bug {
-        None => Flaws::default(),
-        Some(bug) => flaws_of(def, bug)?,
+    let bugs = match bug {
+        None => InjectedBug::default(),
+        Some(bug) => find_bug(def, bug)?,
     };
-    let setup = Setup {
-        storage: match flaws.has(Flaw::ForgetsOnKill) {
+    let setup = InstanceConfig {
+        storage: match bugs.has(Bug::ForgetsOnKill) {
             true => &[],
             false => setup.storage,
         },
         ..setup
     };
-    let mut node = (def.new)(flaws);
-    if flaws.has(Flaw::NeedsPeers) {
+    let mut node = (def.new)(bugs);
+    if bugs.has(Bug::NeedsPeers) {
         node = Box::new(needs_peers::NeedsPeers::new(node));
     }
     Ok(Instance::new(node, setup))
 }
 
-fn flaws_of(def: &NodeDef, bug: &str) -> Result<Flaws, UnknownNode> {
+fn find_bug(def: &NodeDef, bug: &str) -> Result<InjectedBug, BuildNodeError> {
     let found = BUGS.iter().find(|b| (b.0, b.1) == (def.name, bug));
-    let unknown = || UnknownNode::Bug {
+    let unknown = || BuildNodeError::UnknownBug {
         node: def.name,
         bug: bug.to_owned(),
     };
-    found.map(|b| Flaws(Some(b.2))).ok_or_else(unknown)
+    found.map(|b| InjectedBug(Some(b.2))).ok_or_else(unknown)
 }

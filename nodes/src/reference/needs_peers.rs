@@ -1,10 +1,10 @@
-//! The bug `needs-peers`, which any node can have: it refuses requests while a peer is unreachable.
+//! The `needs-peers` bug, which makes any node reject requests while a peer is unreachable.
 
 use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
 /// The name of the heartbeat's timer and message.
 const HEARTBEAT: &str = "heartbeat";
@@ -12,17 +12,20 @@ const INTERVAL_NS: u64 = 50_000_000;
 /// A peer counts as unreachable after this time without a heartbeat.
 const TIMEOUT_NS: u64 = 200_000_000;
 
-/// Wraps a correct node.
+/// A wrapper that makes a correct node unavailable while any peer's heartbeats are missing.
 pub(super) struct NeedsPeers {
     inner: Box<dyn Node>,
-    /// By peer: the time of its last heartbeat.
-    heard_ns: BTreeMap<String, u64>,
+    /// The time of the last heartbeat from each peer.
+    last_heartbeat_ns: BTreeMap<String, u64>,
 }
 
 impl NeedsPeers {
     pub(super) fn new(inner: Box<dyn Node>) -> Self {
-        let heard_ns = BTreeMap::new();
-        Self { inner, heard_ns }
+        let last_heartbeat_ns = BTreeMap::new();
+        Self {
+            inner,
+            last_heartbeat_ns,
+        }
     }
 }
 
@@ -31,34 +34,35 @@ impl Node for NeedsPeers {
         self.inner.recover(record);
     }
 
-    fn start(&mut self, ctx: &mut Context) {
+    fn on_start(&mut self, ctx: &mut Context) {
         ctx.set_timer(HEARTBEAT, INTERVAL_NS);
-        self.inner.start(ctx);
+        self.inner.on_start(ctx);
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
-        let is_silent = |heard_ns: &u64| heard_ns + TIMEOUT_NS < ctx.now_ns();
-        if self.heard_ns.values().any(is_silent) {
-            return Err(Failure::unavailable("a peer is unreachable"));
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
+        let is_timed_out = |last_ns: &u64| last_ns + TIMEOUT_NS < ctx.now_ns();
+        if self.last_heartbeat_ns.values().any(is_timed_out) {
+            return Err(ErrorReply::unavailable("a peer is unreachable"));
         }
-        self.inner.handle(ctx, message)
+        self.inner.on_request(ctx, message)
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind != HEARTBEAT {
-            return self.inner.peer(ctx, message);
+            return self.inner.on_peer_message(ctx, message);
         }
-        self.heard_ns.insert(message.src.to_string(), ctx.now_ns());
+        self.last_heartbeat_ns
+            .insert(message.src.to_string(), ctx.now_ns());
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
-        self.inner.answered(ctx, call, reply);
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
+        self.inner.on_reply(ctx, call, reply);
     }
 
-    fn timer(&mut self, ctx: &mut Context, name: &'static str) {
+    fn on_timer(&mut self, ctx: &mut Context, name: &'static str) {
         if name != HEARTBEAT {
-            return self.inner.timer(ctx, name);
+            return self.inner.on_timer(ctx, name);
         }
         let peers: Vec<String> = ctx.peers().map(str::to_owned).collect();
         for peer in peers {

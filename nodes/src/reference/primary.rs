@@ -1,4 +1,5 @@
-//! A state machine with one primary: linearizable, and available while the primary is.
+//! Runs a state machine on a single primary. It is linearizable, and available while the primary is
+//! reachable.
 
 use std::collections::BTreeMap;
 
@@ -6,64 +7,64 @@ use protocol::RawValue;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::state_machine::{Response, StateMachine, command};
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Handled, Message, Node};
+use crate::state_machine::{Response, StateMachine, parse_command};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, HandlerResult, Message, Node};
 
 /// Time after which a forwarded command is sent again.
-const RETRY_NS: u64 = 200_000_000;
+const RETRY_INTERVAL_NS: u64 = 200_000_000;
 
-/// A call of another node: that node, and the call's id.
-type Call = (String, u64);
+/// Identifies a forwarded command by the forwarding node and its call ID.
+type CallId = (String, u64);
 
-/// The first node is the primary and executes all commands, one after the other. The others
-/// forward theirs to it, again and again until it replies. It executes each once, also after a
-/// restart, and so every command takes effect between its request and its reply.
+/// A node that runs all commands sequentially on the primary, which is the first node. Other nodes
+/// forward their commands and retry until the primary replies. The primary deduplicates retries,
+/// even across restarts, so every command takes effect once, between its request and its reply.
 pub(super) struct Primary<M> {
-    flaws: Flaws,
+    bugs: InjectedBug,
     machine: M,
-    /// The responses to forwarded updates.
-    responses: BTreeMap<Call, Response>,
-    /// By call: the request that waits for it.
-    waiting: BTreeMap<u64, Waiting>,
+    /// The cached responses to forwarded updates, used to deduplicate retries.
+    responses: BTreeMap<CallId, Response>,
+    /// The client requests that were forwarded to the primary, by call ID.
+    pending: BTreeMap<u64, PendingRequest>,
 }
 
-struct Waiting {
+struct PendingRequest {
     client: String,
     msg_id: Box<RawValue>,
 }
 
-impl Waiting {
+impl PendingRequest {
     fn reply(&self, ctx: &mut Context, Response { kind, fields }: &Response) {
         ctx.reply_to(&self.client, &self.msg_id, kind, fields);
     }
 }
 
-/// A forwarded command, and in storage an executed one.
+/// A command as it is forwarded to the primary and persisted there.
 #[derive(Serialize, Deserialize)]
 struct Record {
     command: Value,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    call: Option<Call>,
+    call: Option<CallId>,
 }
 
 impl<M: StateMachine> Primary<M> {
-    pub(super) fn new(flaws: Flaws, machine: M) -> Self {
+    pub(super) fn new(bugs: InjectedBug, machine: M) -> Self {
         Self {
-            flaws,
+            bugs,
             machine,
             responses: BTreeMap::new(),
-            waiting: BTreeMap::new(),
+            pending: BTreeMap::new(),
         }
     }
 
-    /// Executes a command. That of a call is executed once.
+    /// Executes a command, or returns the cached response if it is a retry of a forwarded update.
     fn execute(&mut self, ctx: &mut Context, record: Record) -> Response {
         if M::is_read_only(&record.command) {
             return self.machine.respond(&record.command);
         }
         let known = record.call.as_ref().and_then(|id| self.responses.get(id));
-        if let Some(known) = known.filter(|_| !self.flaws.has(Flaw::ExecutesTwice)) {
+        if let Some(known) = known.filter(|_| !self.bugs.has(Bug::ExecutesTwice)) {
             return known.clone();
         }
         ctx.store(&record);
@@ -86,35 +87,35 @@ impl<M: StateMachine> Node for Primary<M> {
         }
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         let Some(msg_id) = message.msg_id else {
             return Ok(());
         };
-        let request = Waiting {
+        let request = PendingRequest {
             client: message.src.clone().into_owned(),
             msg_id: msg_id.to_owned(),
         };
         let record = Record {
-            command: command(message)?,
+            command: parse_command(message)?,
             call: None,
         };
         let primary = ctx.primary().to_owned();
-        if primary == ctx.node_id() || self.flaws.has(Flaw::NoGossip) {
+        if primary == ctx.node_id() || self.bugs.has(Bug::NoGossip) {
             let response = self.execute(ctx, record);
             request.reply(ctx, &response);
         } else {
-            let call = ctx.call(&primary, "forward", &record, RETRY_NS);
-            self.waiting.insert(call, request);
+            let call = ctx.call(&primary, "forward", &record, RETRY_INTERVAL_NS);
+            self.pending.insert(call, request);
         }
         Ok(())
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind == "forward" {
             let id = message.msg_id.and_then(|id| id.get().parse().ok());
             let record = Record {
                 call: id.map(|id| (message.src.clone().into_owned(), id)),
-                ..message.body()?
+                ..message.parse_body()?
             };
             let response = self.execute(ctx, record);
             ctx.reply(message, "forward_ok", response);
@@ -122,8 +123,8 @@ impl<M: StateMachine> Node for Primary<M> {
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
-        if let (Some(request), Ok(response)) = (self.waiting.remove(&call), reply.body()) {
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
+        if let (Some(request), Ok(response)) = (self.pending.remove(&call), reply.parse_body()) {
             request.reply(ctx, &response);
         }
     }

@@ -1,100 +1,102 @@
-//! Nodes without a state of their own: a service answers all that they are asked.
+//! Nodes that forward every request to a built-in service.
 
 use std::collections::BTreeMap;
 
 use protocol::{RawValue, Service};
 use serde_json::{Map, Value, json};
 
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, HandlerResult, Message, Node};
 
-/// Passes each request on once, and its reply back, so the nodes are as consistent as the service.
+/// A node that forwards each request to a service once and relays the reply, so it is as consistent
+/// as the service.
 pub(super) struct Proxy {
-    flaws: Flaws,
+    bugs: InjectedBug,
     service: Service,
-    /// By call: the client, the id of its request, and the key.
-    waiting: BTreeMap<u64, (String, Box<RawValue>, String)>,
-    /// By key: the first answer that found it.
-    found: BTreeMap<String, Map<String, Value>>,
+    /// The client, message ID and key of each forwarded request, by call ID.
+    pending: BTreeMap<u64, (String, Box<RawValue>, String)>,
+    /// The first `read_ok` or `ts_ok` response for each key.
+    first_responses: BTreeMap<String, Map<String, Value>>,
     requests: u64,
 }
 
 impl Proxy {
-    pub(super) fn new(flaws: Flaws, service: Service) -> Self {
+    pub(super) fn new(bugs: InjectedBug, service: Service) -> Self {
         Self {
-            flaws,
-            service: match flaws.has(Flaw::AsksLwwKv) {
+            bugs,
+            service: match bugs.has(Bug::AsksLwwKv) {
                 true => Service::LwwKv,
                 false => service,
             },
-            waiting: BTreeMap::new(),
-            found: BTreeMap::new(),
+            pending: BTreeMap::new(),
+            first_responses: BTreeMap::new(),
             requests: 0,
         }
     }
 
-    /// What a broken node answers without asking.
-    fn shortcut(&self, ctx: &Context, kind: &str, key: &str) -> Option<Value> {
-        let found = self.found.get(key).cloned().map(Value::from);
-        match (self.flaws.0?, kind) {
-            (Flaw::CachesReads, "read") => found,
-            (Flaw::CachesReads, "ts") if self.requests.is_multiple_of(2) => found,
-            (Flaw::NoGossip, "ts") => Some(json!({ "ts": self.requests })),
-            (Flaw::TrustsClock, "ts") => Some(json!({ "ts": ctx.wall_ns() })),
-            (Flaw::DropsWrites, "write") => Some(json!({})),
+    /// Returns the response that an injected bug gives without contacting the service, if any.
+    fn local_response(&self, ctx: &Context, kind: &str, key: &str) -> Option<Value> {
+        let cached = self.first_responses.get(key).cloned().map(Value::from);
+        match (self.bugs.0?, kind) {
+            (Bug::CachesReads, "read") => cached,
+            (Bug::CachesReads, "ts") if self.requests.is_multiple_of(2) => cached,
+            (Bug::NoGossip, "ts") => Some(json!({ "ts": self.requests })),
+            (Bug::TrustsClock, "ts") => Some(json!({ "ts": ctx.wall_ns() })),
+            (Bug::DropsWrites, "write") => Some(json!({})),
             _ => None,
         }
     }
 }
 
-/// The fields of a message beside its head.
-fn fields(message: &Message<'_>) -> Map<String, Value> {
-    let mut fields: Map<String, Value> = message.body().unwrap_or_default();
+/// Returns the body fields of a message, except `type`, `msg_id` and `in_reply_to`.
+fn payload_fields(message: &Message<'_>) -> Map<String, Value> {
+    let mut fields: Map<String, Value> = message.parse_body().unwrap_or_default();
     fields.retain(|name, _| !["type", "msg_id", "in_reply_to"].contains(&name.as_str()));
     fields
 }
 
 impl Node for Proxy {
     fn recover(&mut self, record: &str) {
-        self.found.extend(serde_json::from_str::<(_, _)>(record));
+        self.first_responses
+            .extend(serde_json::from_str::<(_, _)>(record));
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         self.requests += 1;
-        let mut request = fields(message);
+        let mut request = payload_fields(message);
         let key = request.get("key").map(Value::to_string).unwrap_or_default();
-        if self.flaws.has(Flaw::NoGossip) {
+        if self.bugs.has(Bug::NoGossip) {
             request.insert("key".to_owned(), json!([ctx.node_id(), key]));
         }
-        if self.flaws.has(Flaw::RefusesCas) && message.kind == "cas" {
+        if self.bugs.has(Bug::RefusesCas) && message.kind == "cas" {
             request.insert("from".to_owned(), Value::Null);
         }
-        if let Some(body) = self.shortcut(ctx, &message.kind, &key) {
+        if let Some(body) = self.local_response(ctx, &message.kind, &key) {
             ctx.reply(message, &format!("{}_ok", message.kind), body);
         } else if let Some(msg_id) = message.msg_id {
-            let call = ctx.ask(self.service, &message.kind, request);
+            let call = ctx.call_service(self.service, &message.kind, request);
             let client = message.src.clone().into_owned();
-            self.waiting.insert(call, (client, msg_id.to_owned(), key));
+            self.pending.insert(call, (client, msg_id.to_owned(), key));
         }
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
-        let Some((client, msg_id, key)) = self.waiting.remove(&call) else {
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
+        let Some((client, msg_id, key)) = self.pending.remove(&call) else {
             return;
         };
-        let fields = fields(reply);
+        let fields = payload_fields(reply);
         let is_missing = fields.get("code").is_some_and(|code| code == 20);
-        match self.found.get(&key) {
-            // One replica of lww-kv may lack a key that the other has shown.
+        match self.first_responses.get(&key) {
+            // One lww-kv replica may still lack a key that the other has already returned.
             Some(found)
-                if is_missing && self.service == Service::LwwKv && self.flaws.0.is_none() =>
+                if is_missing && self.service == Service::LwwKv && self.bugs.0.is_none() =>
             {
                 return ctx.reply_to(&client, &msg_id, "read_ok", found);
             }
             None if matches!(&*reply.kind, "read_ok" | "ts_ok") => {
                 ctx.store(&(&key, &fields));
-                self.found.insert(key, fields.clone());
+                self.first_responses.insert(key, fields.clone());
             }
             _ => {}
         }

@@ -5,8 +5,8 @@ use std::cmp::Ordering;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::element::by_text;
-use crate::zoo::{Flaw, Flaws};
+use crate::element::compare_by_json;
+use crate::zoo::{Bug, InjectedBug};
 
 /// A value and the vector clock of its write.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -22,18 +22,20 @@ pub(super) struct Siblings(pub(super) Vec<Sibling>);
 
 /// The result of adding a value to the siblings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Admission {
-    /// It was added.
-    New,
-    /// It was there already.
-    Known,
-    /// It was rejected: a sibling has a clock that dominates, or the same clock and another value.
+pub(super) enum InsertOutcome {
+    /// The value was added.
+    Inserted,
+    /// The same value with the same clock was already present.
+    Duplicate,
+    /// The value was rejected, because a sibling has a dominating clock, or the same clock and a
+    /// different value.
     Stale,
 }
 
-/// Compares two vector clocks; `None` if they are concurrent. Missing entries are 0.
-pub(super) fn compare(a: &[u64], b: &[u64], flaws: Flaws) -> Option<Ordering> {
-    if flaws.has(Flaw::ComparesSums) {
+/// Compares two vector clocks, treating missing entries as 0. Returns `None` if they are
+/// concurrent.
+pub(super) fn compare_clocks(a: &[u64], b: &[u64], bugs: InjectedBug) -> Option<Ordering> {
+    if bugs.has(Bug::ComparesSums) {
         let sum = |clock: &[u64]| clock.iter().map(|n| u128::from(*n)).sum::<u128>();
         return Some(sum(a).cmp(&sum(b)));
     }
@@ -51,44 +53,45 @@ pub(super) fn compare(a: &[u64], b: &[u64], flaws: Flaws) -> Option<Ordering> {
 }
 
 impl Siblings {
-    /// Adds a client's value, unless it is stale, and removes those that it dominates.
-    pub(super) fn admit(&mut self, new: Sibling, flaws: Flaws) -> Admission {
-        if flaws.has(Flaw::LastWriteWins) {
+    /// Adds a client's value unless it is stale, and removes the siblings that it dominates.
+    pub(super) fn insert(&mut self, new: Sibling, bugs: InjectedBug) -> InsertOutcome {
+        if bugs.has(Bug::LastWriteWins) {
             self.0 = vec![new];
-            return Admission::New;
+            return InsertOutcome::Inserted;
         }
         for old in &self.0 {
-            match compare(&new.clock, &old.clock, flaws) {
-                Some(Ordering::Equal) if old.value == new.value => return Admission::Known,
-                Some(Ordering::Less | Ordering::Equal) if !flaws.has(Flaw::AcceptsStale) => {
-                    return Admission::Stale;
+            match compare_clocks(&new.clock, &old.clock, bugs) {
+                Some(Ordering::Equal) if old.value == new.value => return InsertOutcome::Duplicate,
+                Some(Ordering::Less | Ordering::Equal) if !bugs.has(Bug::AcceptsStale) => {
+                    return InsertOutcome::Stale;
                 }
                 _ => {}
             }
         }
-        if !flaws.has(Flaw::KeepsDominated) {
+        if !bugs.has(Bug::KeepsDominated) {
             self.0
-                .retain(|old| compare(&old.clock, &new.clock, flaws) != Some(Ordering::Less));
+                .retain(|old| compare_clocks(&old.clock, &new.clock, bugs) != Some(Ordering::Less));
         }
         self.0.push(new);
-        Admission::New
+        InsertOutcome::Inserted
     }
 
-    /// Merges a sibling of another node; returns whether that changed anything.
+    /// Merges a sibling from another node. Returns whether anything changed.
     ///
-    /// Different values may have the same clock. The greater text wins, so that all nodes converge.
-    pub(super) fn merge(&mut self, new: Sibling, flaws: Flaws) -> bool {
+    /// If two different values have the same clock, the one with the greater JSON encoding wins, so
+    /// that all nodes converge.
+    pub(super) fn merge(&mut self, new: Sibling, bugs: InjectedBug) -> bool {
         let tied = self.0.iter_mut().find(|old| {
-            let order = compare(&old.clock, &new.clock, flaws);
+            let order = compare_clocks(&old.clock, &new.clock, bugs);
             order == Some(Ordering::Equal) && old.value != new.value
         });
         match tied {
-            Some(old) if by_text(&new.value, &old.value).is_gt() => {
+            Some(old) if compare_by_json(&new.value, &old.value).is_gt() => {
                 *old = new;
                 true
             }
             Some(_) => false,
-            None => self.admit(new, flaws) == Admission::New,
+            None => self.insert(new, bugs) == InsertOutcome::Inserted,
         }
     }
 }
@@ -98,7 +101,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const NONE: Flaws = Flaws(None);
+    const NO_BUGS: InjectedBug = InjectedBug(None);
 
     fn sibling(value: u64, clock: &[u64]) -> Sibling {
         Sibling {
@@ -109,38 +112,65 @@ mod tests {
 
     #[test]
     fn clocks_compare_entry_by_entry() {
-        assert_eq!(compare(&[1, 0], &[0, 1], NONE), None);
-        assert_eq!(compare(&[1], &[1, 0, 0], NONE), Some(Ordering::Equal));
-        assert_eq!(compare(&[1], &[1, 0, 2], NONE), Some(Ordering::Less));
-        assert_eq!(compare(&[3, 2], &[1, 2], NONE), Some(Ordering::Greater));
+        assert_eq!(compare_clocks(&[1, 0], &[0, 1], NO_BUGS), None);
+        assert_eq!(
+            compare_clocks(&[1], &[1, 0, 0], NO_BUGS),
+            Some(Ordering::Equal)
+        );
+        assert_eq!(
+            compare_clocks(&[1], &[1, 0, 2], NO_BUGS),
+            Some(Ordering::Less)
+        );
+        assert_eq!(
+            compare_clocks(&[3, 2], &[1, 2], NO_BUGS),
+            Some(Ordering::Greater)
+        );
     }
 
     #[test]
-    fn a_value_replaces_what_it_dominates_and_nothing_else() {
+    fn insert_removes_only_dominated_siblings() {
         let mut siblings = Siblings::default();
-        assert_eq!(siblings.admit(sibling(1, &[1, 0]), NONE), Admission::New);
-        assert_eq!(siblings.admit(sibling(2, &[0, 1]), NONE), Admission::New);
-        assert_eq!(siblings.admit(sibling(2, &[0, 1]), NONE), Admission::Known);
-        assert_eq!(siblings.admit(sibling(3, &[0, 1]), NONE), Admission::Stale);
-        assert_eq!(siblings.admit(sibling(4, &[2, 0]), NONE), Admission::New);
-        assert_eq!(siblings.admit(sibling(5, &[1, 0]), NONE), Admission::Stale);
+        assert_eq!(
+            siblings.insert(sibling(1, &[1, 0]), NO_BUGS),
+            InsertOutcome::Inserted
+        );
+        assert_eq!(
+            siblings.insert(sibling(2, &[0, 1]), NO_BUGS),
+            InsertOutcome::Inserted
+        );
+        assert_eq!(
+            siblings.insert(sibling(2, &[0, 1]), NO_BUGS),
+            InsertOutcome::Duplicate
+        );
+        assert_eq!(
+            siblings.insert(sibling(3, &[0, 1]), NO_BUGS),
+            InsertOutcome::Stale
+        );
+        assert_eq!(
+            siblings.insert(sibling(4, &[2, 0]), NO_BUGS),
+            InsertOutcome::Inserted
+        );
+        assert_eq!(
+            siblings.insert(sibling(5, &[1, 0]), NO_BUGS),
+            InsertOutcome::Stale
+        );
         assert_eq!(siblings.0, [sibling(2, &[0, 1]), sibling(4, &[2, 0])]);
     }
 
-    fn offers() -> impl Strategy<Value = Vec<Sibling>> {
+    fn arb_siblings() -> impl Strategy<Value = Vec<Sibling>> {
         let offer = (0u64..3, prop::collection::vec(0u64..3, 0..4));
         prop::collection::vec(offer.prop_map(|(v, c)| sibling(v, &c)), 0..12)
     }
 
     proptest! {
         #[test]
-        fn merging_in_any_order_leaves_the_maximal_ones(
-            (a, b) in offers().prop_flat_map(|o| (Just(o.clone()), Just(o).prop_shuffle()))
+        fn merge_keeps_maximal_clocks_in_any_order(
+            (a, b) in arb_siblings().prop_flat_map(|o| (Just(o.clone()), Just(o).prop_shuffle()))
         ) {
             let merged = |offers: &[Sibling]| {
                 let mut siblings = Siblings::default();
                 for offer in offers {
-                    siblings.merge(offer.clone(), NONE);
+                    siblings.merge(offer.clone(), NO_BUGS);
                 }
                 let mut left: Vec<_> = siblings.0.iter().map(|s| s.value.to_string()).collect();
                 left.sort();
@@ -149,10 +179,10 @@ mod tests {
             let ((left, a_values), (_, b_values)) = (merged(&a), merged(&b));
             prop_assert_eq!(a_values, b_values);
             let maximal = |s: &&Sibling| {
-                !a.iter().any(|o| compare(&s.clock, &o.clock, NONE) == Some(Ordering::Less))
+                !a.iter().any(|o| compare_clocks(&s.clock, &o.clock, NO_BUGS) == Some(Ordering::Less))
             };
             for sibling in a.iter().filter(maximal) {
-                let same = |o: &&Sibling| compare(&o.clock, &sibling.clock, NONE).is_some();
+                let same = |o: &&Sibling| compare_clocks(&o.clock, &sibling.clock, NO_BUGS).is_some();
                 prop_assert_eq!(left.0.iter().filter(same).count(), 1);
             }
         }

@@ -6,44 +6,45 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::outbox::Outbox;
-use crate::state_machine::{MicroOp, command, micro_ops};
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::state_machine::{MicroOp, parse_command, parse_micro_ops};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
-/// A node executes a transaction at once on its own copy, and gossips its last write of each key.
-/// All writes of a transaction have one Lamport timestamp, above all that the node has seen, and
-/// the greatest timestamp wins. So every dependency between transactions follows their timestamps
-/// and none is in a cycle (Bailis and others, "Highly Available Transactions", 2013).
+/// A node that executes each transaction immediately on its local replica and gossips the last
+/// write to each key. All writes of a transaction share one Lamport timestamp, greater than any the
+/// node has seen, and the greatest timestamp wins. Dependencies between transactions therefore
+/// follow timestamp order and cannot form a cycle (Bailis et al., "Highly Available Transactions",
+/// 2013).
 pub(super) struct Registers {
-    flaws: Flaws,
+    bugs: InjectedBug,
     clock: u64,
     versions: Versions,
     outbox: Outbox<String>,
 }
 
-/// By key in JSON.
+/// Versions indexed by the JSON encoding of their key.
 type Versions = BTreeMap<String, Version>;
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Version {
-    /// The clock, and the node that executed the transaction.
+    /// The Lamport time, and the ID of the node that executed the transaction.
     stamp: (u64, String),
     value: Value,
 }
 
-/// The format of gossip and storage.
+/// The body of a gossip message or storage record.
 #[derive(Default, Serialize, Deserialize)]
 struct Writes {
     writes: Versions,
 }
 
 impl Registers {
-    pub(super) fn new(flaws: Flaws) -> Self {
+    pub(super) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             clock: 0,
             versions: Versions::new(),
-            outbox: Outbox::new(flaws),
+            outbox: Outbox::new(bugs),
         }
     }
 
@@ -55,10 +56,10 @@ impl Registers {
             if micro_op.is_read() {
                 micro_op.2 = match writes.get(&key).or_else(|| self.versions.get(&key)) {
                     Some(version) => version.value.clone(),
-                    None if self.flaws.has(Flaw::MissingIsZero) => json!(0),
+                    None if self.bugs.has(Bug::MissingIsZero) => json!(0),
                     None => Value::Null,
                 };
-            } else if !(self.flaws.has(Flaw::FirstWriteStays) && writes.contains_key(&key)) {
+            } else if !(self.bugs.has(Bug::FirstWriteStays) && writes.contains_key(&key)) {
                 let (stamp, value) = ((self.clock + 1, node.to_owned()), micro_op.2.clone());
                 writes.insert(key, Version { stamp, value });
             }
@@ -69,8 +70,8 @@ impl Registers {
     fn merge(&mut self, Writes { writes }: Writes) {
         for (key, version) in writes {
             self.clock = self.clock.max(version.stamp.0);
-            let held = self.versions.get(&key);
-            if held.is_none_or(|held| held.stamp < version.stamp) {
+            let current = self.versions.get(&key);
+            if current.is_none_or(|current| current.stamp < version.stamp) {
                 self.versions.insert(key, version);
             }
         }
@@ -89,34 +90,34 @@ impl Node for Registers {
         self.merge(serde_json::from_str(record).unwrap_or_default());
     }
 
-    fn start(&mut self, ctx: &mut Context) {
+    fn on_start(&mut self, ctx: &mut Context) {
         let peers: Vec<_> = ctx.peers().map(str::to_owned).collect();
         let backlog: Vec<_> = self.versions.keys().cloned().collect();
         self.outbox.set_peers(ctx, &peers, &backlog);
         self.flush(ctx);
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
-        let command = command(message)?;
-        let mut txn = micro_ops(&command, "w")?;
-        let own = self.execute(ctx.node_id(), &mut txn);
-        if !own.writes.is_empty() {
-            ctx.store(&own);
-            own.writes.keys().for_each(|key| self.outbox.push(key));
-            self.merge(own);
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
+        let command = parse_command(message)?;
+        let mut txn = parse_micro_ops(&command, "w")?;
+        let local = self.execute(ctx.node_id(), &mut txn);
+        if !local.writes.is_empty() {
+            ctx.store(&local);
+            local.writes.keys().for_each(|key| self.outbox.push(key));
+            self.merge(local);
             self.flush(ctx);
-            if self.flaws.has(Flaw::AbortsTooLate) && self.clock.is_multiple_of(8) {
-                return Err(Failure::abort("the page is full"));
+            if self.bugs.has(Bug::AbortsTooLate) && self.clock.is_multiple_of(8) {
+                return Err(ErrorReply::abort("the page is full"));
             }
         }
-        txn.retain(|micro_op| micro_op.is_read() || !self.flaws.has(Flaw::AnswersReadsOnly));
+        txn.retain(|micro_op| micro_op.is_read() || !self.bugs.has(Bug::AnswersReadsOnly));
         ctx.reply(message, "txn_ok", json!({ "txn": txn }));
         Ok(())
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind == "gossip" {
-            let received: Writes = message.body()?;
+            let received: Writes = message.parse_body()?;
             ctx.store(&received);
             self.merge(received);
             ctx.reply(message, "gossip_ok", ());
@@ -124,12 +125,12 @@ impl Node for Registers {
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
-        self.outbox.answered(call);
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
+        self.outbox.on_reply(call);
         self.flush(ctx);
     }
 
-    fn timer(&mut self, ctx: &mut Context, _name: &'static str) {
+    fn on_timer(&mut self, ctx: &mut Context, _name: &'static str) {
         self.flush(ctx);
     }
 }

@@ -1,42 +1,42 @@
-//! `unique-ids`: ids that are unique across all nodes and restarts.
+//! `unique-ids`: generates IDs that are unique across all nodes and restarts.
 
 use rand::RngExt;
 use serde_json::json;
 
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
-/// An id consists of the node, its incarnation, and a counter of that incarnation's ids. Only the
-/// incarnation is stored, once.
+/// An ID generator. Each ID consists of the node ID, the node's incarnation and a per-incarnation
+/// counter. Only the incarnation is persisted, once per start.
 pub(super) struct UniqueIds {
-    flaws: Flaws,
+    bugs: InjectedBug,
     count: u64,
 }
 
 impl UniqueIds {
-    pub(super) fn new(flaws: Flaws) -> Self {
-        Self { flaws, count: 0 }
+    pub(super) fn new(bugs: InjectedBug) -> Self {
+        Self { bugs, count: 0 }
     }
 
-    fn next(&mut self, ctx: &mut Context) -> String {
+    fn next_id(&mut self, ctx: &mut Context) -> String {
         self.count += 1;
         let count = self.count;
-        match self.flaws.0 {
-            Some(Flaw::IdWithoutNode) => format!("{}-{count}", ctx.incarnation()),
-            Some(Flaw::IdWithoutIncarnation) => format!("{}-{count}", ctx.node_id()),
-            Some(Flaw::IdIsTime) => format!("{}", ctx.wall_ns() / 1_000_000),
-            Some(Flaw::IdIsRandom) => format!("{:04}", ctx.rng().random_range(0..10_000)),
+        match self.bugs.0 {
+            Some(Bug::IdWithoutNode) => format!("{}-{count}", ctx.incarnation()),
+            Some(Bug::IdWithoutIncarnation) => format!("{}-{count}", ctx.node_id()),
+            Some(Bug::IdIsTime) => format!("{}", ctx.wall_ns() / 1_000_000),
+            Some(Bug::IdIsRandom) => format!("{:04}", ctx.rng().random_range(0..10_000)),
             _ => format!("{}-{}-{count}", ctx.node_id().to_owned(), ctx.incarnation()),
         }
     }
 }
 
 impl Node for UniqueIds {
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind != "generate" {
-            return Err(Failure::not_supported(&message.kind));
+            return Err(ErrorReply::not_supported(&message.kind));
         }
-        let id = self.next(ctx);
+        let id = self.next_id(ctx);
         ctx.reply(message, "generate_ok", json!({ "id": id }));
         Ok(())
     }

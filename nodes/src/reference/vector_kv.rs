@@ -5,78 +5,79 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::siblings::{Admission, Sibling, Siblings};
+use super::siblings::{InsertOutcome, Sibling, Siblings};
 use crate::outbox::Outbox;
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Failure, Handled, Message, Node};
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, ErrorReply, HandlerResult, Message, Node};
 
-/// Clients supply the vector clocks; nodes keep the values whose clocks are not dominated, and
-/// gossip them. Putting a value that is there already is answered as if it were new.
+/// A store that keeps and gossips every value whose client-supplied vector clock is not dominated.
+/// A duplicate put gets the same response as a new one.
 pub(super) struct VectorKv {
-    flaws: Flaws,
+    bugs: InjectedBug,
     keys: BTreeMap<String, Siblings>,
     outbox: Outbox<String>,
 }
 
 #[derive(Deserialize)]
-struct Put {
+struct PutRequest {
     key: String,
     value: Value,
     clock: Vec<u64>,
 }
 
 #[derive(Deserialize)]
-struct Get {
+struct GetRequest {
     key: String,
 }
 
-/// The format of gossip and storage.
+/// The body of a gossip message or storage record.
 #[derive(Serialize, Deserialize)]
 struct Entries {
     entries: BTreeMap<String, Siblings>,
 }
 
 impl VectorKv {
-    pub(super) fn new(flaws: Flaws) -> Self {
+    pub(super) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             keys: BTreeMap::new(),
-            outbox: Outbox::new(flaws),
+            outbox: Outbox::new(bugs),
         }
     }
 
-    fn put(&mut self, ctx: &mut Context, put: Put) -> Value {
+    fn put(&mut self, ctx: &mut Context, put: PutRequest) -> Value {
         let key = put.key.clone();
-        let admission = self.admit(ctx, put, self.flaws);
+        let outcome = self.insert(ctx, put, self.bugs);
         let siblings = self.keys.get(&key).map_or(0, |s| s.0.len());
-        match (admission, siblings) {
-            (Admission::Stale, _) => json!({"status": "rejected"}),
+        match (outcome, siblings) {
+            (InsertOutcome::Stale, _) => json!({"status": "rejected"}),
             (_, 1) => json!({"status": "written"}),
-            (_, n) if self.flaws.has(Flaw::CountsOthers) => {
+            (_, n) if self.bugs.has(Bug::CountsOthers) => {
                 json!({"status": "conflict", "siblings": n - 1})
             }
             (_, n) => json!({"status": "conflict", "siblings": n}),
         }
     }
 
-    /// Adds a client's value to the siblings of its key; if it is new, stores and gossips it.
-    fn admit(&mut self, ctx: &mut Context, put: Put, flaws: Flaws) -> Admission {
-        let Put { key, value, clock } = put;
+    /// Adds a client's value to the siblings of its key. A new value is persisted and queued for
+    /// gossip.
+    fn insert(&mut self, ctx: &mut Context, put: PutRequest, bugs: InjectedBug) -> InsertOutcome {
+        let PutRequest { key, value, clock } = put;
         let sibling = Sibling { value, clock };
         let siblings = self.keys.entry(key.clone()).or_default();
-        let admission = siblings.admit(sibling.clone(), flaws);
-        if admission == Admission::New {
+        let outcome = siblings.insert(sibling.clone(), bugs);
+        if outcome == InsertOutcome::Inserted {
             store(ctx, &key, sibling);
             self.outbox.push(&key);
         }
-        admission
+        outcome
     }
 
     fn merge(&mut self, ctx: &mut Context, received: Entries) {
         for (key, theirs) in received.entries {
             let ours = self.keys.entry(key.clone()).or_default();
             for sibling in theirs.0 {
-                if ours.merge(sibling.clone(), self.flaws) {
+                if ours.merge(sibling.clone(), self.bugs) {
                     store(ctx, &key, sibling);
                 }
             }
@@ -108,69 +109,69 @@ impl Node for VectorKv {
         for (key, stored) in record.entries {
             let siblings = self.keys.entry(key).or_default();
             for sibling in stored.0 {
-                siblings.merge(sibling, self.flaws);
+                siblings.merge(sibling, self.bugs);
             }
         }
     }
 
-    fn start(&mut self, ctx: &mut Context) {
+    fn on_start(&mut self, ctx: &mut Context) {
         let peers: Vec<_> = ctx.peers().map(str::to_owned).collect();
         let backlog: Vec<_> = self.keys.keys().cloned().collect();
         self.outbox.set_peers(ctx, &peers, &backlog);
         self.flush(ctx);
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         match &*message.kind {
             "kv_put" => {
-                let status = self.put(ctx, message.body()?);
+                let status = self.put(ctx, message.parse_body()?);
                 ctx.reply(message, "kv_put_ok", status);
                 self.flush(ctx);
             }
             "kv_get" => {
-                let Get { key } = message.body()?;
+                let GetRequest { key } = message.parse_body()?;
                 let mut values = self.keys.get(&key).cloned().unwrap_or_default();
-                match (self.flaws.0, values.0.first().cloned()) {
-                    (Some(Flaw::TicksClocks), Some(first)) => {
+                match (self.bugs.0, values.0.first().cloned()) {
+                    (Some(Bug::TicksClocks), Some(first)) => {
                         values.0[0].clock[0] = first.clock[0] + 1;
                     }
-                    (Some(Flaw::RepeatsSiblings), Some(first)) => values.0.push(first),
+                    (Some(Bug::RepeatsSiblings), Some(first)) => values.0.push(first),
                     _ => {}
                 }
                 ctx.reply(message, "kv_get_ok", json!({ "values": values }));
             }
             "kv_resolve" => {
-                // Like a put. A dominated clock replaces nothing: a later write has resolved the
-                // conflict already.
-                let flaws = match self.flaws.0 {
-                    Some(Flaw::ResolveKeeps) => Flaws(Some(Flaw::KeepsDominated)),
-                    Some(Flaw::ResolveReplacesAll) => Flaws(Some(Flaw::LastWriteWins)),
-                    _ => self.flaws,
+                // Handled like a put. A dominated clock replaces nothing, because a later write has
+                // already resolved the conflict.
+                let bugs = match self.bugs.0 {
+                    Some(Bug::ResolveKeeps) => InjectedBug(Some(Bug::KeepsDominated)),
+                    Some(Bug::ResolveReplacesAll) => InjectedBug(Some(Bug::LastWriteWins)),
+                    _ => self.bugs,
                 };
-                self.admit(ctx, message.body()?, flaws);
+                self.insert(ctx, message.parse_body()?, bugs);
                 ctx.reply(message, "kv_resolve_ok", json!({"status": "resolved"}));
                 self.flush(ctx);
             }
-            other => return Err(Failure::not_supported(other)),
+            other => return Err(ErrorReply::not_supported(other)),
         }
         Ok(())
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind == "gossip" {
-            let received: Entries = message.body()?;
+            let received: Entries = message.parse_body()?;
             self.merge(ctx, received);
             ctx.reply(message, "gossip_ok", ());
         }
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
-        self.outbox.answered(call);
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, _reply: &Message) {
+        self.outbox.on_reply(call);
         self.flush(ctx);
     }
 
-    fn timer(&mut self, ctx: &mut Context, _name: &'static str) {
+    fn on_timer(&mut self, ctx: &mut Context, _name: &'static str) {
         self.flush(ctx);
     }
 }

@@ -6,47 +6,48 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
-use super::Outcome;
-use crate::state_machine::kv::{key, register};
+use super::CommandOutcome;
+use crate::state_machine::kv::{command_key, eval_register_command};
 
-/// Before each command a replica drawn at random is merged into one drawn at random, which may be
-/// itself; a third draw says where the command is executed. So reads go back and forth, and an
-/// acknowledged write can lose against an earlier one. This is Maelstrom's distribution.
+/// An eventually consistent store with the same random behaviour as Maelstrom's. Before each
+/// command, one random replica is merged into another, possibly itself. The command then runs on a
+/// third random choice of replica. Reads can therefore go back in time, and an acknowledged write
+/// can lose to an earlier one.
 #[derive(Debug)]
-pub(super) struct Eventual {
-    random: ChaCha8Rng,
+pub(super) struct EventualKv {
+    rng: ChaCha8Rng,
     replicas: [Replica; 2],
 }
 
 /// A Lamport timestamp, and the replica that breaks ties.
-type Stamp = (u64, usize);
+type Timestamp = (u64, usize);
 
 #[derive(Debug, Default)]
 struct Replica {
     clock: u64,
-    entries: BTreeMap<String, (Stamp, Value)>,
+    entries: BTreeMap<String, (Timestamp, Value)>,
     /// The keys that were written here since the last merge into the other replica.
     unmerged: BTreeSet<String>,
 }
 
-impl Eventual {
-    pub(super) fn new(random: ChaCha8Rng) -> Self {
+impl EventualKv {
+    pub(super) fn new(rng: ChaCha8Rng) -> Self {
         Self {
-            random,
+            rng,
             replicas: Default::default(),
         }
     }
 
-    pub(super) fn apply(&mut self, command: &Value) -> Outcome {
-        let [from, to, at] = [(); 3].map(|()| usize::from(self.random.random::<bool>()));
+    pub(super) fn apply(&mut self, command: &Value) -> CommandOutcome {
+        let [from, to, at] = [(); 3].map(|()| usize::from(self.rng.random::<bool>()));
         if let Ok([from, to]) = self.replicas.get_disjoint_mut([from, to]) {
             to.merge(from);
         }
-        let key = key(command);
-        let [held, other] = [at, 1 - at].map(|at| self.replicas[at].entries.get(&key));
-        let (result, written) = register(held.map(|(_, value)| value), command);
+        let key = command_key(command);
+        let [local, other] = [at, 1 - at].map(|at| self.replicas[at].entries.get(&key));
+        let (result, written) = eval_register_command(local.map(|(_, value)| value), command);
         let Some(value) = written else {
-            let newer = other.filter(|(stamp, _)| held.is_none_or(|(own, _)| own < stamp));
+            let newer = other.filter(|(stamp, _)| local.is_none_or(|(own, _)| own < stamp));
             return (result, newer.map(|(_, value)| value.clone()));
         };
         let replica = &mut self.replicas[at];

@@ -1,11 +1,11 @@
-//! The services that nodes can ask: state machines inside consistency models.
+//! The built-in services that nodes can call. Each is a state machine with a consistency model.
 //!
 //! | service | state machine | consistency |
 //! |---|---|---|
-//! | `lin-kv` | registers | one copy |
-//! | `seq-kv` | registers | `sequential`: each session sees some prefix of one order of writes |
+//! | `lin-kv` | registers | linearizable: a single replica |
+//! | `seq-kv` | registers | `sequential`: each session sees a prefix of one total order of writes |
 //! | `lww-kv` | registers | `eventual`: two replicas that merge at random |
-//! | `lin-tso` | a counter | one copy |
+//! | `lin-tso` | a counter | linearizable: a single replica |
 
 mod eventual;
 mod sequential;
@@ -17,71 +17,72 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use crate::Failure;
-use crate::state_machine::{Kv, Response, StateMachine, Tso, kind};
-use eventual::Eventual;
-use sequential::Sequential;
+use crate::ErrorReply;
+use crate::state_machine::{Kv, Response, StateMachine, TimestampOracle, command_type};
+use eventual::EventualKv;
+use sequential::SequentialKv;
 
 /// All four services of a run. The same seed and requests give the same replies.
 #[derive(Debug)]
 pub struct Services {
     lin_kv: Kv,
-    seq_kv: Sequential,
-    lww_kv: Eventual,
-    lin_tso: Tso,
+    seq_kv: SequentialKv,
+    lww_kv: EventualKv,
+    lin_tso: TimestampOracle,
 }
 
 /// The reply of a service.
 #[derive(Debug)]
 pub struct ServiceReply {
-    /// Its body.
+    /// The JSON body of the reply message.
     pub body: Box<RawValue>,
-    /// If it was made from an outdated value: the newest one.
+    /// The latest value of the key, if the reply was based on a stale one.
     pub newest: Option<Value>,
 }
 
-/// The result of a command, and the newest value of its key if it saw another.
-type Outcome = (Result<Value, Failure>, Option<Value>);
+/// The result of a command, and the latest value of its key if the command saw a stale one.
+type CommandOutcome = (Result<Value, ErrorReply>, Option<Value>);
 
 impl Services {
-    /// Services without any data.
+    /// Creates empty services whose random choices are determined by `seed`.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
             lin_kv: Kv::default(),
-            seq_kv: Sequential::new(ChaCha8Rng::seed_from_u64(seed)),
-            lww_kv: Eventual::new(ChaCha8Rng::seed_from_u64(!seed)),
-            lin_tso: Tso::default(),
+            seq_kv: SequentialKv::new(ChaCha8Rng::seed_from_u64(seed)),
+            lww_kv: EventualKv::new(ChaCha8Rng::seed_from_u64(!seed)),
+            lin_tso: TimestampOracle::default(),
         }
     }
 
-    /// Executes the body of a request; `session` is its `src`. Takes `O(log n)` for n keys and
-    /// versions, amortised.
+    /// Executes the request `body`. `session` is the `src` of the request. Takes amortised
+    /// `O(log n)` time for n keys and versions.
     pub fn execute(&mut self, service: Service, session: &str, body: &RawValue) -> ServiceReply {
-        let command = read(body);
+        let command = parse_command(body);
         let outcome = match service {
             Service::LinKv => (self.lin_kv.apply(&command), None),
             Service::SeqKv => self.seq_kv.apply(session, &command),
             Service::LwwKv => self.lww_kv.apply(&command),
             Service::LinTso => (self.lin_tso.apply(&command), None),
         };
-        reply(&command, outcome)
+        build_reply(&command, outcome)
     }
 
-    /// The error reply to the body of a request.
+    /// Builds an error reply to the request `body` without executing it.
     #[must_use]
-    pub fn refuse(body: &RawValue, failure: Failure) -> ServiceReply {
-        reply(&read(body), (Err(failure), None))
+    pub fn error_reply(body: &RawValue, failure: ErrorReply) -> ServiceReply {
+        build_reply(&parse_command(body), (Err(failure), None))
     }
 }
 
-/// A body that is nested too deeply to be read is a command without a type.
-fn read(body: &RawValue) -> Value {
+/// Parses a request body. A body that is nested too deeply becomes `null`, which is a command
+/// without a type.
+fn parse_command(body: &RawValue) -> Value {
     serde_json::from_str(body.get()).unwrap_or_default()
 }
 
-fn reply(command: &Value, (result, newest): Outcome) -> ServiceReply {
-    let Response { kind, mut fields } = Response::new(kind(command), result);
+fn build_reply(command: &Value, (result, newest): CommandOutcome) -> ServiceReply {
+    let Response { kind, mut fields } = Response::new(command_type(command), result);
     fields["type"] = json!(kind);
     fields["in_reply_to"] = command["msg_id"].clone();
     ServiceReply {

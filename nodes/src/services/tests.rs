@@ -1,10 +1,10 @@
-//! Each service against the definition of its consistency.
+//! Tests each service against its consistency model.
 
 use proptest::prelude::*;
 
 use super::*;
 
-fn ask(services: &mut Services, service: Service, session: &str, body: &Value) -> (Value, bool) {
+fn call(services: &mut Services, service: Service, session: &str, body: &Value) -> (Value, bool) {
     let body = serde_json::value::to_raw_value(body).unwrap();
     let reply = services.execute(service, session, &body);
     let body = serde_json::from_str(reply.body.get()).unwrap();
@@ -20,7 +20,7 @@ fn read(key: usize) -> Value {
 }
 
 #[test]
-fn the_messages_are_those_of_maelstrom() {
+fn replies_match_maelstrom() {
     let mut services = Services::new(1);
     let cas = |from, to, creates| json!({"type": "cas", "key": [1], "from": from, "to": to, "create_if_not_exists": creates});
     let error = |code, text| json!({"type": "error", "code": code, "text": text});
@@ -60,33 +60,33 @@ fn the_messages_are_those_of_maelstrom() {
         ),
     ] {
         (request["msg_id"], expected["in_reply_to"]) = (json!(7), json!(7));
-        assert_eq!(ask(&mut services, service, "n0", &request).0, expected);
+        assert_eq!(call(&mut services, service, "n0", &request).0, expected);
     }
 }
 
 proptest! {
-    /// The oracle keeps every state, and gives each session the earliest one that explains what it
-    /// has read. Large values make the service drop old versions.
+    /// The oracle keeps every state and assigns each session the earliest one that explains its
+    /// reads. Large values force the service to evict old versions.
     #[test]
-    fn seq_kv_shows_each_session_states_in_their_order(
+    fn seq_kv_sessions_observe_states_in_order(
         seed: u64,
         is_large in prop::bool::weighted(0.03),
         steps in prop::collection::vec((0..3usize, 0..2usize, prop::option::of(1..50usize)), 1..30),
     ) {
         let mut services = Services::new(seed);
         let (mut states, mut seen) = (vec![[None; 2]], [0; 3]);
-        let padding = " ".repeat(usize::from(is_large) * sequential::MAX_OLD_BYTES / 100);
+        let padding = " ".repeat(usize::from(is_large) * sequential::MAX_OVERWRITTEN_BYTES / 100);
         for (session, key, writes) in steps {
             let name = format!("n{session}");
             for _ in 0..writes.unwrap_or(0) {
                 let mut state = states[states.len() - 1];
                 state[key] = Some(states.len() as u64);
                 let request = write(key, json!([states.len(), padding]));
-                ask(&mut services, Service::SeqKv, &name, &request);
+                call(&mut services, Service::SeqKv, &name, &request);
                 seen[session] = states.len();
                 states.push(state);
             }
-            let (reply, is_stale) = ask(&mut services, Service::SeqKv, &name, &read(1 - key));
+            let (reply, is_stale) = call(&mut services, Service::SeqKv, &name, &read(1 - key));
             let value = reply["value"][0].as_u64();
             let later = states[seen[session]..].iter().position(|state| state[1 - key] == value);
             prop_assert!(later.is_some(), "{name} went back to {value:?}");
@@ -97,14 +97,14 @@ proptest! {
 }
 
 #[test]
-fn seq_kv_lets_a_reader_be_far_behind_until_it_writes() {
+fn seq_kv_reads_can_be_stale_until_the_session_writes() {
     let lags = (0..10).map(|seed| {
         let mut services = Services::new(seed);
-        let mut ask = |session, body| ask(&mut services, Service::SeqKv, session, &body).0;
-        (0..=1000).for_each(|value| drop(ask("n0", write(0, value))));
-        let lag = 1000 - ask("n1", read(0))["value"].as_i64().unwrap_or(0);
-        ask("n1", write(1, "barrier"));
-        assert_eq!(ask("n1", read(0))["value"], 1000);
+        let mut send = |session, body| call(&mut services, Service::SeqKv, session, &body).0;
+        (0..=1000).for_each(|value| drop(send("n0", write(0, value))));
+        let lag = 1000 - send("n1", read(0))["value"].as_i64().unwrap_or(0);
+        send("n1", write(1, "barrier"));
+        assert_eq!(send("n1", read(0))["value"], 1000);
         lag
     });
     assert!(lags.max() > Some(500));
@@ -112,16 +112,16 @@ fn seq_kv_lets_a_reader_be_far_behind_until_it_writes() {
 
 #[test]
 fn lww_kv_converges_and_loses_acknowledged_writes() {
-    let ends = (0..100).map(|seed| {
+    let final_values = (0..100).map(|seed| {
         let mut services = Services::new(seed);
-        let mut ask = |body| ask(&mut services, Service::LwwKv, "n0", &body);
-        (1..=3).for_each(|value| drop(ask(write(0, value))));
-        let reads: Vec<_> = (0..100).map(|_| ask(read(0))).collect();
-        let end = reads[99].clone();
-        assert!(reads[80..].iter().all(|read| *read == end), "seed {seed}");
-        assert!(reads.iter().all(|read| read.1 == (read.0 != end.0)));
-        end.0["value"].as_i64()
+        let mut send = |body| call(&mut services, Service::LwwKv, "n0", &body);
+        (1..=3).for_each(|value| drop(send(write(0, value))));
+        let reads: Vec<_> = (0..100).map(|_| send(read(0))).collect();
+        let last = reads[99].clone();
+        assert!(reads[80..].iter().all(|read| *read == last), "seed {seed}");
+        assert!(reads.iter().all(|read| read.1 == (read.0 != last.0)));
+        last.0["value"].as_i64()
     });
-    let kept = ends.filter(|end| *end == Some(3)).count();
+    let kept = final_values.filter(|end| *end == Some(3)).count();
     assert!((30..95).contains(&kept), "{kept}");
 }

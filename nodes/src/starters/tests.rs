@@ -1,4 +1,4 @@
-//! Every starter is written and run, where its language is installed.
+//! Generates and runs each starter whose toolchain is installed.
 
 use super::*;
 use serde_json::{Value, json};
@@ -8,9 +8,9 @@ use std::process::{Command, Stdio};
 const MESSAGES: &str = r#"Answers with what was sent.
   request: {"type":"echo","echo":"hi"}
   reply:   {"type":"echo_ok","echo":"hi"}"#;
-const TASK: Task<'_> = Task {
+const DOCS: WorkloadDocs<'_> = WorkloadDocs {
     messages: MESSAGES,
-    whole: MESSAGES,
+    description: MESSAGES,
 };
 
 const INPUT: &str = r#"{"id":1,"src":"c0","dest":"n0","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","n1"]}}
@@ -22,9 +22,9 @@ const INPUT: &str = r#"{"id":1,"src":"c0","dest":"n0","body":{"type":"init","msg
 "#;
 
 /// A temporary directory, removed on drop.
-struct Place(PathBuf);
+struct TempDir(PathBuf);
 
-impl Place {
+impl TempDir {
     fn new(name: &str) -> Self {
         let name = format!("splitbrain-starter-{name}-{}", std::process::id());
         let dir = std::env::temp_dir().join(name);
@@ -33,22 +33,22 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
-fn written(name: &str) -> Place {
-    let place = Place::new(name);
-    let files = write(language(name).unwrap(), "echo", TASK, &place.0).unwrap();
+fn write_starter(name: &str) -> TempDir {
+    let temp_dir = TempDir::new(name);
+    let files = write(find_language(name).unwrap(), "echo", DOCS, &temp_dir.0).unwrap();
     assert!(files.iter().all(|file| file.is_file()));
-    place
+    temp_dir
 }
 
-/// Feeds the node at `bin` and checks what it writes.
-fn check(place: &Place, bin: &str) {
-    let mut child = Command::new(place.0.join(bin))
+/// Sends `INPUT` to the node at `bin` and checks its output.
+fn check_node(dir: &TempDir, bin: &str) {
+    let mut child = Command::new(dir.0.join(bin))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -72,7 +72,7 @@ fn check(place: &Place, bin: &str) {
     assert_eq!(
         lines.len(),
         3,
-        "init and two requests are answered: {lines:?}"
+        "expected responses to init and two requests: {lines:?}"
     );
     let init_ok = json!({"src": "n0", "dest": "c0",
         "body": {"type": "init_ok", "in_reply_to": 1, "msg_id": 0}});
@@ -86,19 +86,20 @@ fn check(place: &Place, bin: &str) {
     }
 }
 
-/// Whether a program is installed. If not, the test is skipped, and `make test` lists it.
+/// Returns whether `program` is installed. If it is not, records the current test as skipped.
 fn is_installed(program: &str, argument: &str) -> bool {
     let found = Command::new(program).arg(argument).output().is_ok();
     if !found {
         let test = std::thread::current();
         let test = test.name().unwrap_or("a starter's test");
-        note_skipped(&format!("SKIPPED: {test}: {program} is not installed"));
+        record_skipped(&format!("SKIPPED: {test}: {program} is not installed"));
     }
     found
 }
 
-/// Appends to the file that `make test` shows at its end; runners hide the output of passing tests.
-fn note_skipped(line: &str) {
+/// Appends `line` to the list of skipped tests that `make test` prints at the end. A file is needed
+/// because test runners hide the output of passing tests.
+fn record_skipped(line: &str) {
     eprintln!("{line}");
     if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
         let file = std::fs::OpenOptions::new()
@@ -110,63 +111,63 @@ fn note_skipped(line: &str) {
 }
 
 #[test]
-fn python_answers_init_and_refuses_the_rest() {
+fn python_starter_handles_only_init() {
     if is_installed("python3", "--version") {
-        check(&written("python"), "node.py");
+        check_node(&write_starter("python"), "node.py");
     }
 }
 
 #[test]
-fn javascript_answers_init_and_refuses_the_rest() {
+fn javascript_starter_handles_only_init() {
     if is_installed("node", "--version") {
-        check(&written("javascript"), "node.mjs");
+        check_node(&write_starter("javascript"), "node.mjs");
     }
 }
 
 #[test]
-fn go_answers_init_and_refuses_the_rest() {
+fn go_starter_handles_only_init() {
     if is_installed("go", "version") {
-        let place = written("go");
-        build(&place, "go", &["build", "-o", "node", "."]);
-        check(&place, "node");
+        let dir = write_starter("go");
+        build(&dir, "go", &["build", "-o", "node", "."]);
+        check_node(&dir, "node");
     }
 }
 
 #[test]
 #[ignore = "builds a package with a dependency"]
-fn rust_answers_init_and_refuses_the_rest() {
-    let place = written("rust");
-    build(&place, "cargo", &["build", "--release", "--offline"]);
-    check(&place, "target/release/node");
+fn rust_starter_handles_only_init() {
+    let dir = write_starter("rust");
+    build(&dir, "cargo", &["build", "--release", "--offline"]);
+    check_node(&dir, "target/release/node");
 }
 
-fn build(place: &Place, program: &str, args: &[&str]) {
+fn build(dir: &TempDir, program: &str, args: &[&str]) {
     let status = Command::new(program)
         .args(args)
         .env_remove("CARGO_TARGET_DIR")
-        .current_dir(&place.0)
+        .current_dir(&dir.0)
         .status();
     assert!(status.unwrap().success());
 }
 
 #[test]
-fn nothing_that_is_there_is_overwritten() {
-    let place = written("rust");
-    let error = write(language("go").unwrap(), "echo", TASK, &place.0).expect_err("README.md");
+fn does_not_overwrite_existing_files() {
+    let dir = write_starter("rust");
+    let error = write(find_language("go").unwrap(), "echo", DOCS, &dir.0).expect_err("README.md");
     assert_eq!(error.kind(), io::ErrorKind::AlreadyExists);
-    assert!(!place.0.join("main.go").exists(), "nothing was written");
+    assert!(!dir.0.join("main.go").exists(), "nothing was written");
 }
 
 #[test]
-fn the_requests_are_listed_where_they_are_to_be_added() {
+fn substitutes_all_placeholders() {
     for language in LANGUAGES {
         for file in language.files.iter().map(|file| file.text).chain([README]) {
-            let text = fill(file, language, "echo", TASK);
+            let text = render_template(file, language, "echo", DOCS);
             assert!(!text.contains("{{"), "{text}");
         }
-        let source = fill(language.files[0].text, language, "echo", TASK);
+        let source = render_template(language.files[0].text, language, "echo", DOCS);
         assert!(source.contains(r#"  request: {"type":"echo","echo":"hi"}"#));
-        let readme = fill(README, language, "echo", TASK);
+        let readme = render_template(README, language, "echo", DOCS);
         assert!(readme.contains(&format!("splitbrain grade echo --bin {}", language.bin)));
     }
 }

@@ -5,71 +5,73 @@ use std::collections::BTreeMap;
 use protocol::number;
 use serde_json::{Value, json};
 
-use super::{StateMachine, kind};
-use crate::Failure;
-use crate::zoo::{Flaw, Flaws};
+use super::{StateMachine, command_type};
+use crate::ErrorReply;
+use crate::zoo::{Bug, InjectedBug};
 
-/// Registers by key. Keys and values are any JSON; one that is left out is null, as in Maelstrom.
+/// A map from keys to registers. Keys and values can be any JSON. A missing `key` or `value` field
+/// counts as `null`, as in Maelstrom.
 #[derive(Debug, Default)]
 pub(crate) struct Kv {
-    flaws: Flaws,
+    bugs: InjectedBug,
     entries: BTreeMap<String, Value>,
-    /// Number of reads, for bugs.
+    /// The number of reads. Used only by injected bugs.
     reads: u64,
 }
 
-/// The key of a command, in JSON.
-pub(crate) fn key(command: &Value) -> String {
+/// Returns the JSON encoding of a command's key.
+pub(crate) fn command_key(command: &Value) -> String {
     command["key"].to_string()
 }
 
-/// What a command does to one register: the fields of its reply, and the value that it writes.
-pub(crate) fn register<'a>(
-    held: Option<&Value>,
+/// Evaluates a command against a register that holds `current`. Returns the reply fields and the
+/// value to write, if any.
+pub(crate) fn eval_register_command<'a>(
+    current: Option<&Value>,
     command: &'a Value,
-) -> (Result<Value, Failure>, Option<&'a Value>) {
+) -> (Result<Value, ErrorReply>, Option<&'a Value>) {
     let writes = |field: &str| (Ok(json!({})), Some(&command[field]));
-    match (kind(command), held) {
+    match (command_type(command), current) {
         ("write", _) => writes("value"),
-        ("read", Some(held)) => (Ok(json!({ "value": held })), None),
-        ("cas", Some(held)) if number::same(held, &command["from"]) => writes("to"),
-        ("cas", Some(held)) => (
-            Err(Failure::precondition_failed(held, &command["from"])),
+        ("read", Some(current)) => (Ok(json!({ "value": current })), None),
+        ("cas", Some(current)) if number::json_eq(current, &command["from"]) => writes("to"),
+        ("cas", Some(current)) => (
+            Err(ErrorReply::precondition_failed(current, &command["from"])),
             None,
         ),
         ("cas", None) if command["create_if_not_exists"] == true => writes("to"),
-        ("read" | "cas", None) => (Err(Failure::no_such_key()), None),
-        (other, _) => (Err(Failure::not_supported(other)), None),
+        ("read" | "cas", None) => (Err(ErrorReply::key_does_not_exist()), None),
+        (other, _) => (Err(ErrorReply::not_supported(other)), None),
     }
 }
 
 impl Kv {
-    pub(crate) fn new(flaws: Flaws) -> Self {
+    pub(crate) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             ..Self::default()
         }
     }
 }
 
 impl StateMachine for Kv {
-    fn apply(&mut self, command: &Value) -> Result<Value, Failure> {
-        let key = key(command);
-        self.reads += u64::from(kind(command) == "read");
-        let held = self.entries.get(&key);
-        let held = match (self.flaws.0, kind(command)) {
-            (Some(Flaw::IgnoresFrom), "cas") => held.map(|_| &command["from"]),
-            (Some(Flaw::RefusesCas), "cas") => held.map(|_| &Value::Null),
-            (Some(Flaw::ReadsNull), "read") if self.reads.is_multiple_of(5) => Some(&Value::Null),
-            (Some(Flaw::MissesKeys), "read") if self.reads.is_multiple_of(5) => None,
-            _ => held,
+    fn apply(&mut self, command: &Value) -> Result<Value, ErrorReply> {
+        let key = command_key(command);
+        self.reads += u64::from(command_type(command) == "read");
+        let current = self.entries.get(&key);
+        let current = match (self.bugs.0, command_type(command)) {
+            (Some(Bug::IgnoresFrom), "cas") => current.map(|_| &command["from"]),
+            (Some(Bug::RefusesCas), "cas") => current.map(|_| &Value::Null),
+            (Some(Bug::ReadsNull), "read") if self.reads.is_multiple_of(5) => Some(&Value::Null),
+            (Some(Bug::MissesKeys), "read") if self.reads.is_multiple_of(5) => None,
+            _ => current,
         };
-        let (result, written) = register(held, command);
+        let (result, written) = eval_register_command(current, command);
         self.entries.extend(written.map(|new| (key, new.clone())));
         result
     }
 
     fn is_read_only(command: &Value) -> bool {
-        kind(command) == "read"
+        command_type(command) == "read"
     }
 }

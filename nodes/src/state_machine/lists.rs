@@ -1,37 +1,37 @@
-//! Lists by key, which transactions append to and read.
+//! A map of lists with append and read transactions.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{MicroOp, StateMachine, micro_ops};
-use crate::Failure;
-use crate::zoo::{Flaw, Flaws};
+use super::{MicroOp, StateMachine, parse_micro_ops};
+use crate::ErrorReply;
+use crate::zoo::{Bug, InjectedBug};
 
-/// Executes transactions one after the other.
+/// The list-append state machine, which executes transactions serially.
 #[derive(Debug, Default)]
 pub(crate) struct Lists {
-    flaws: Flaws,
-    /// By key in JSON.
+    bugs: InjectedBug,
+    /// The lists, indexed by the JSON encoding of their key.
     lists: BTreeMap<String, Vec<Value>>,
 }
 
 impl Lists {
-    pub(crate) fn new(flaws: Flaws) -> Self {
+    pub(crate) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             lists: BTreeMap::new(),
         }
     }
 }
 
 impl StateMachine for Lists {
-    fn apply(&mut self, command: &Value) -> Result<Value, Failure> {
-        let mut txn = micro_ops(command, "append")?;
+    fn apply(&mut self, command: &Value) -> Result<Value, ErrorReply> {
+        let mut txn = parse_micro_ops(command, "append")?;
         let mut order: Vec<&mut MicroOp<'_>> = txn.iter_mut().collect();
-        match self.flaws.0 {
-            Some(Flaw::BuffersAppends) => order.sort_by_key(|micro_op| !micro_op.is_read()),
-            Some(Flaw::SharesLists) => order.sort_by_key(|micro_op| micro_op.is_read()),
+        match self.bugs.0 {
+            Some(Bug::BuffersAppends) => order.sort_by_key(|micro_op| !micro_op.is_read()),
+            Some(Bug::SharesLists) => order.sort_by_key(|micro_op| micro_op.is_read()),
             _ => {}
         }
         let mut is_full = false;
@@ -44,8 +44,8 @@ impl StateMachine for Lists {
                 is_full |= list.len() == 8;
             }
         }
-        if is_full && self.flaws.has(Flaw::AbortsTooLate) {
-            return Err(Failure::abort("the page is full"));
+        if is_full && self.bugs.has(Bug::AbortsTooLate) {
+            return Err(ErrorReply::abort("the page is full"));
         }
         Ok(json!({ "txn": txn }))
     }

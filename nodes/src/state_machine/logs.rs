@@ -4,84 +4,86 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::{StateMachine, field, kind, typed};
-use crate::Failure;
-use crate::zoo::{Flaw, Flaws};
+use super::{StateMachine, command_type, parse_field, required_field};
+use crate::ErrorReply;
+use crate::zoo::{Bug, InjectedBug};
 
-/// Maximum number of messages of a key in the answer to a poll.
-const MAX_POLLED: usize = 10;
+/// The maximum number of messages per key in a poll response.
+const MAX_POLL_MESSAGES: usize = 10;
 
-/// Logs by key. Offsets count from 0, and of the commits of a key the greatest counts.
+/// Kafka-style logs, one per key. Offsets start at 0, and a committed offset never decreases.
 #[derive(Debug, Default)]
 pub(crate) struct Logs {
-    flaws: Flaws,
-    /// By key and offset.
+    bugs: InjectedBug,
+    /// The messages, indexed by key and then by offset.
     logs: BTreeMap<String, BTreeMap<u64, Value>>,
     committed: BTreeMap<String, u64>,
 }
 
 impl Logs {
-    pub(crate) fn new(flaws: Flaws) -> Self {
+    pub(crate) fn new(bugs: InjectedBug) -> Self {
         Self {
-            flaws,
+            bugs,
             ..Self::default()
         }
     }
 
     fn log_name<'a>(&self, key: &'a str) -> &'a str {
-        if self.flaws.has(Flaw::OneLog) {
-            ""
-        } else {
-            key
-        }
+        if self.bugs.has(Bug::OneLog) { "" } else { key }
     }
 
-    fn send(&mut self, key: &str, message: &Value) -> Result<Value, Failure> {
+    fn send(&mut self, key: &str, message: &Value) -> Result<Value, ErrorReply> {
         let log = self.logs.entry(self.log_name(key).to_owned()).or_default();
         let offset = match message.as_u64() {
-            Some(offset) if self.flaws.has(Flaw::OffsetIsMessage) => offset,
+            Some(offset) if self.bugs.has(Bug::OffsetIsMessage) => offset,
             _ => log.len() as u64,
         };
         log.insert(offset, message.clone());
-        if self.flaws.has(Flaw::AbortsTooLate) && offset % 8 == 7 {
-            return Err(Failure::abort("the segment is full"));
+        if self.bugs.has(Bug::AbortsTooLate) && offset % 8 == 7 {
+            return Err(ErrorReply::abort("the segment is full"));
         }
         Ok(json!({ "offset": offset }))
     }
 
-    /// Pairs of offset and message; nothing if there are none.
+    /// Returns `[offset, message]` pairs starting at offset `from`, or `None` if there are none.
     fn poll(&self, key: &str, from: u64) -> Option<Value> {
         let log = self.logs.get(self.log_name(key))?;
-        let mut messages = log.range(match self.flaws.0 {
-            Some(Flaw::PollsBehind) => from.saturating_add(1)..,
-            Some(Flaw::PollsEverything) => 0..,
+        let mut messages = log.range(match self.bugs.0 {
+            Some(Bug::PollsBehind) => from.saturating_add(1)..,
+            Some(Bug::PollsEverything) => 0..,
             _ => from..,
         });
-        if self.flaws.has(Flaw::HidesLast) {
+        if self.bugs.has(Bug::HidesLast) {
             messages.next_back();
         }
-        let pairs: Vec<Value> = messages.take(MAX_POLLED).map(|pair| json!(pair)).collect();
+        let pairs: Vec<Value> = messages
+            .take(MAX_POLL_MESSAGES)
+            .map(|pair| json!(pair))
+            .collect();
         (!pairs.is_empty()).then(|| pairs.into())
     }
 
-    fn committed(&self, key: &str) -> Option<u64> {
-        match self.flaws.0 {
-            Some(Flaw::IgnoresCommits) => None,
-            Some(Flaw::ListsLogEnd) => self.logs.get(key)?.keys().next_back().copied(),
+    fn committed_offset(&self, key: &str) -> Option<u64> {
+        match self.bugs.0 {
+            Some(Bug::IgnoresCommits) => None,
+            Some(Bug::ListsLogEnd) => self.logs.get(key)?.keys().next_back().copied(),
             _ => self.committed.get(key).copied(),
         }
     }
 }
 
 impl StateMachine for Logs {
-    fn apply(&mut self, command: &Value) -> Result<Value, Failure> {
-        let offsets = || typed::<BTreeMap<&str, u64>>(command, "offsets");
-        let of_key = |key: &str, value: Option<Value>| Some((key.to_owned(), value?));
-        match kind(command) {
-            "send" => self.send(typed(command, "key")?, field(command, "msg")?),
+    fn apply(&mut self, command: &Value) -> Result<Value, ErrorReply> {
+        let offsets = || parse_field::<BTreeMap<&str, u64>>(command, "offsets");
+        let entry = |key: &str, value: Option<Value>| Some((key.to_owned(), value?));
+        match command_type(command) {
+            "send" => self.send(
+                parse_field(command, "key")?,
+                required_field(command, "msg")?,
+            ),
             "poll" => {
-                let polled = |(key, from)| of_key(key, self.poll(key, from));
-                let msgs: Map<_, _> = offsets()?.into_iter().filter_map(polled).collect();
+                let poll_entry = |(key, from)| entry(key, self.poll(key, from));
+                let msgs: Map<_, _> = offsets()?.into_iter().filter_map(poll_entry).collect();
                 Ok(Value::from_iter([("msgs", msgs)]))
             }
             "commit_offsets" => {
@@ -92,16 +94,16 @@ impl StateMachine for Logs {
                 Ok(json!({}))
             }
             "list_committed_offsets" => {
-                let keys: Vec<&str> = typed(command, "keys")?;
-                let listed = |key| of_key(key, self.committed(key).map(Value::from));
-                let offsets: Map<_, _> = keys.into_iter().filter_map(listed).collect();
+                let keys: Vec<&str> = parse_field(command, "keys")?;
+                let offset_entry = |key| entry(key, self.committed_offset(key).map(Value::from));
+                let offsets: Map<_, _> = keys.into_iter().filter_map(offset_entry).collect();
                 Ok(Value::from_iter([("offsets", offsets)]))
             }
-            other => Err(Failure::not_supported(other)),
+            other => Err(ErrorReply::not_supported(other)),
         }
     }
 
     fn is_read_only(command: &Value) -> bool {
-        matches!(kind(command), "poll" | "list_committed_offsets")
+        matches!(command_type(command), "poll" | "list_committed_offsets")
     }
 }

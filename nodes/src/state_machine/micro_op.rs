@@ -1,12 +1,12 @@
-//! Transactions as clients send them.
+//! Micro-operations, the steps of a transaction on the wire.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{kind, typed};
-use crate::Failure;
+use super::{command_type, parse_field};
+use crate::ErrorReply;
 
-/// A step of a transaction: function, key and value. A read is answered by filling in its value.
+/// One step of a transaction: function, key and value. The response to a read fills in the value.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct MicroOp<'a>(&'a str, Value, pub(crate) Value);
 
@@ -15,20 +15,26 @@ impl MicroOp<'_> {
         self.0 == "r"
     }
 
-    /// The key, in JSON.
+    /// Returns the JSON encoding of the key.
     pub(crate) fn key(&self) -> String {
         self.1.to_string()
     }
 }
 
-/// The steps of a `txn`, whose functions are `r` and the one that writes.
-pub(crate) fn micro_ops<'a>(command: &'a Value, write: &str) -> Result<Vec<MicroOp<'a>>, Failure> {
-    if kind(command) != "txn" {
-        return Err(Failure::not_supported(kind(command)));
+/// Parses the micro-operations of a `txn` command. The only functions allowed are `r` and the one
+/// named by `write`.
+pub(crate) fn parse_micro_ops<'a>(
+    command: &'a Value,
+    write: &str,
+) -> Result<Vec<MicroOp<'a>>, ErrorReply> {
+    if command_type(command) != "txn" {
+        return Err(ErrorReply::not_supported(command_type(command)));
     }
-    let txn: Vec<MicroOp<'a>> = typed(command, "txn")?;
-    match txn.iter().find(|one| !one.is_read() && one.0 != write) {
-        Some(MicroOp(other, ..)) => Err(Failure::malformed(&format!("unknown function {other:?}"))),
+    let txn: Vec<MicroOp<'a>> = parse_field(command, "txn")?;
+    match txn.iter().find(|op| !op.is_read() && op.0 != write) {
+        Some(MicroOp(other, ..)) => Err(ErrorReply::malformed(&format!(
+            "unknown function {other:?}"
+        ))),
         None => Ok(txn),
     }
 }

@@ -1,7 +1,7 @@
-//! Deterministic state machines: what a single copy of some data does with requests.
+//! Deterministic state machines that define how a single replica executes requests.
 //!
-//! Replication is not their business. A reference node is one of them inside a replication
-//! protocol, and a service is one inside a consistency model.
+//! They know nothing about replication. A reference node wraps one in a replication protocol, and a
+//! service wraps one in a consistency model.
 
 pub(crate) mod kv;
 mod lists;
@@ -12,70 +12,74 @@ mod tso;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::{Failure, Message};
+use crate::{ErrorReply, Message};
 pub(crate) use kv::Kv;
 pub(crate) use lists::Lists;
 pub(crate) use logs::Logs;
-pub(crate) use micro_op::{MicroOp, micro_ops};
-pub(crate) use tso::Tso;
+pub(crate) use micro_op::{MicroOp, parse_micro_ops};
+pub(crate) use tso::TimestampOracle;
 
 /// A deterministic state machine. Its commands are the bodies of requests.
 pub(crate) trait StateMachine {
-    /// Executes a command; the result is an object with the further fields of its `_ok`.
+    /// Executes a command. Returns an object with the payload fields of the `*_ok` reply.
     ///
     /// # Errors
-    /// The error reply; the state is unchanged then.
-    fn apply(&mut self, command: &Value) -> Result<Value, Failure>;
+    ///
+    /// Returns the error to send to the client, and leaves the state unchanged.
+    fn apply(&mut self, command: &Value) -> Result<Value, ErrorReply>;
 
-    /// Whether a command never changes the state, so that it needs no place in a log.
+    /// Returns whether `command` never changes the state, and so does not need to be logged.
     fn is_read_only(command: &Value) -> bool;
 
-    /// Executes a command, and makes its reply.
+    /// Executes a command and builds the response.
     fn respond(&mut self, command: &Value) -> Response {
-        Response::new(kind(command), self.apply(command))
+        Response::new(command_type(command), self.apply(command))
     }
 }
 
 /// The reply to a command.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Response {
-    /// Its `type`.
+    /// The `type` field of the reply.
     pub(crate) kind: String,
-    /// Its other fields.
+    /// The remaining fields of the reply body.
     pub(crate) fields: Value,
 }
 
 impl Response {
-    /// The reply to a request of this type.
-    pub(crate) fn new(request: &str, result: Result<Value, Failure>) -> Self {
+    /// Builds the `*_ok` or `error` response to a request whose type is `request`.
+    pub(crate) fn new(request: &str, result: Result<Value, ErrorReply>) -> Self {
         let (kind, fields) = match result {
             Ok(fields) => (format!("{request}_ok"), fields),
-            Err(Failure { code, text }) => ("error".into(), json!({"code": code, "text": text})),
+            Err(ErrorReply { code, text }) => ("error".into(), json!({"code": code, "text": text})),
         };
         Self { kind, fields }
     }
 }
 
-/// The command in a request: its body without `msg_id`.
-pub(crate) fn command(request: &Message<'_>) -> Result<Value, Failure> {
-    let mut fields: serde_json::Map<String, Value> = request.body()?;
+/// Extracts the command from a request, which is its body without `msg_id`.
+pub(crate) fn parse_command(request: &Message<'_>) -> Result<Value, ErrorReply> {
+    let mut fields: serde_json::Map<String, Value> = request.parse_body()?;
     fields.remove("msg_id");
     Ok(fields.into())
 }
 
-/// The `type` of a command; empty if it has none.
-pub(crate) fn kind(command: &Value) -> &str {
+/// Returns the `type` of a command, or an empty string if it has none.
+pub(crate) fn command_type(command: &Value) -> &str {
     command["type"].as_str().unwrap_or_default()
 }
 
-/// A field that a command must have.
-pub(crate) fn field<'a>(command: &'a Value, name: &str) -> Result<&'a Value, Failure> {
-    let missing = || Failure::malformed(&format!("`{name}` is missing"));
+/// Returns the field `name` of a command, or a malformed-request error if it is missing.
+pub(crate) fn required_field<'a>(command: &'a Value, name: &str) -> Result<&'a Value, ErrorReply> {
+    let missing = || ErrorReply::malformed(&format!("`{name}` is missing"));
     command.get(name).ok_or_else(missing)
 }
 
-/// Such a field, read into a type.
-pub(crate) fn typed<'a, T: Deserialize<'a>>(command: &'a Value, name: &str) -> Result<T, Failure> {
-    T::deserialize(field(command, name)?)
-        .map_err(|error| Failure::malformed(&format!("`{name}`: {error}")))
+/// Deserializes the required field `name` of a command.
+pub(crate) fn parse_field<'a, T: Deserialize<'a>>(
+    command: &'a Value,
+    name: &str,
+) -> Result<T, ErrorReply> {
+    T::deserialize(required_field(command, name)?)
+        .map_err(|error| ErrorReply::malformed(&format!("`{name}`: {error}")))
 }

@@ -2,19 +2,19 @@
 
 use serde_json::{Value, json};
 
-use super::{StateMachine, kind};
-use crate::Failure;
+use super::{StateMachine, command_type};
+use crate::ErrorReply;
 
-/// Answers `ts` with 0, 1, 2, ...
+/// A timestamp oracle that responds to `ts` requests with 0, 1, 2, and so on.
 #[derive(Debug, Default)]
-pub(crate) struct Tso {
+pub(crate) struct TimestampOracle {
     next: u64,
 }
 
-impl StateMachine for Tso {
-    fn apply(&mut self, command: &Value) -> Result<Value, Failure> {
-        if kind(command) != "ts" {
-            return Err(Failure::not_supported(kind(command)));
+impl StateMachine for TimestampOracle {
+    fn apply(&mut self, command: &Value) -> Result<Value, ErrorReply> {
+        if command_type(command) != "ts" {
+            return Err(ErrorReply::not_supported(command_type(command)));
         }
         self.next += 1;
         Ok(json!({ "ts": self.next - 1 }))

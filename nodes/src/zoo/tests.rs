@@ -1,11 +1,11 @@
-//! Names that are not in the table of bugs.
+//! Tests the errors for unknown node and bug names.
 
-use crate::{Setup, build};
+use crate::{InstanceConfig, build};
 
 #[test]
 fn unknown_names_are_reported() {
     let message = |name, bug| {
-        let built = build(name, bug, Setup::default());
+        let built = build(name, bug, InstanceConfig::default());
         built.err().map(|error| error.to_string())
     };
     let node = message("ecko", None);

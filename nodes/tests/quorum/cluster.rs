@@ -1,4 +1,4 @@
-//! Three replicas as processes and a client that asks them over HTTP.
+//! A cluster of three replica processes, with a minimal HTTP client.
 
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -7,54 +7,55 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use nodes::quorum::RESULT;
+use nodes::quorum::RESULT_FILE;
 use serde_json::Value;
 
-/// Says to the processes what to be; without it, what they run is an empty test.
-pub(crate) const ROLE: &str = "QUORUM_TEST_ROLE";
-/// Says to a replica what shall be broken.
-pub(crate) const BUG: &str = "QUORUM_TEST_BUG";
-/// Far longer than anything takes that works.
-const LIMIT: Duration = Duration::from_secs(20);
+/// The environment variable that makes a child process act as a replica or a client. Without it,
+/// the entry-point tests do nothing.
+pub(crate) const ROLE_ENV: &str = "QUORUM_TEST_ROLE";
+/// The environment variable that names the bug to inject into a replica.
+pub(crate) const BUG_ENV: &str = "QUORUM_TEST_BUG";
+/// The read timeout, far longer than any successful request takes.
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A port that nobody has, below those that the system hands out to whoever connects: a replica
-/// that is killed must find it free again.
+/// Returns an unused port below the ephemeral range, so that no outgoing connection can take it
+/// while a replica restarts.
 fn free_port() -> u16 {
-    static TRIED: AtomicU32 = AtomicU32::new(0);
+    static ATTEMPTS: AtomicU32 = AtomicU32::new(0);
     loop {
-        let tried = TRIED.fetch_add(1, Ordering::Relaxed);
-        let port = 10_000 + (std::process::id() * 31 + tried) % 20_000;
-        let port = u16::try_from(port).expect("a small number");
+        let attempt = ATTEMPTS.fetch_add(1, Ordering::Relaxed);
+        let port = 10_000 + (std::process::id() * 31 + attempt) % 20_000;
+        let port = u16::try_from(port).expect("the port is below 30000");
         if TcpListener::bind(("127.0.0.1", port)).is_ok() {
             return port;
         }
     }
 }
 
-/// Three replicas, each in a directory of its own, and room for a client.
+/// Three replica processes. Each replica, and the client, has its own working directory.
 pub(crate) struct Cluster {
     pub(crate) dir: PathBuf,
     pub(crate) ports: Vec<u16>,
     pub(crate) replicas: Vec<Option<Child>>,
-    /// What each replica runs.
+    /// The program that each replica runs.
     pub(crate) programs: [Program; 3],
-    /// What is broken in those of this room.
+    /// The bug to inject into the Rust replicas.
     pub(crate) bug: Option<&'static str>,
 }
 
-/// A program of the cluster.
+/// A replica or client implementation.
 #[derive(Debug, Clone)]
 pub(crate) enum Program {
-    /// This test program, told to run one of its tests.
-    Own(&'static str),
-    /// Another one.
-    At(PathBuf),
+    /// This test binary, running only the named entry-point test.
+    TestBinary(&'static str),
+    /// An executable at the given path.
+    External(PathBuf),
 }
 
-/// A replica of this room.
-pub(crate) const REPLICA: Program = Program::Own("a_replica");
-/// The client of this room.
-pub(crate) const CLIENT: Program = Program::Own("a_client");
+/// This crate's replica.
+pub(crate) const RUST_REPLICA: Program = Program::TestBinary("a_replica");
+/// This crate's client.
+pub(crate) const RUST_CLIENT: Program = Program::TestBinary("a_client");
 
 impl Cluster {
     pub(crate) fn new(name: &str) -> Self {
@@ -64,28 +65,30 @@ impl Cluster {
             dir,
             ports: (0..3).map(|_| free_port()).collect(),
             replicas: vec![None, None, None],
-            programs: [REPLICA, REPLICA, REPLICA],
+            programs: [RUST_REPLICA, RUST_REPLICA, RUST_REPLICA],
             bug: None,
         }
     }
 
-    /// A program that begins in this directory and knows all replicas but one.
-    pub(crate) fn command(&self, program: &Program, directory: &str, but: usize) -> Command {
+    /// Builds a command that runs `program` in `directory`, with the addresses of all replicas
+    /// other than `excluded` in its environment.
+    pub(crate) fn command(&self, program: &Program, directory: &str, excluded: usize) -> Command {
         let directory = self.dir.join(directory);
-        std::fs::create_dir_all(&directory).expect("a directory");
+        std::fs::create_dir_all(&directory).expect("create the working directory");
         let mut command = match program {
-            Program::At(path) => Command::new(path),
-            Program::Own(role) => {
-                let mut own = Command::new(std::env::current_exe().expect("this program"));
+            Program::External(path) => Command::new(path),
+            Program::TestBinary(role) => {
+                let mut own =
+                    Command::new(std::env::current_exe().expect("locate the test binary"));
                 own.arg("--exact").arg(format!("processes::{role}"));
-                own.arg("--nocapture").env(ROLE, role);
+                own.arg("--nocapture").env(ROLE_ENV, role);
                 own
             }
         };
         command.env_remove("NAME").current_dir(directory);
         command.stdin(Stdio::null());
-        for peer in (0..3).filter(|peer| *peer != but) {
-            let variable = |what| format!("PEER_PEER{peer}_{what}");
+        for peer in (0..3).filter(|peer| *peer != excluded) {
+            let variable = |suffix| format!("PEER_PEER{peer}_{suffix}");
             command.env(variable("HOST"), "127.0.0.1");
             command.env(variable("PORT"), self.ports[peer].to_string());
         }
@@ -93,69 +96,82 @@ impl Cluster {
     }
 
     /// Starts a replica and waits until it listens.
-    pub(crate) fn start(&mut self, at: usize) {
-        let mut command = self.command(&self.programs[at], &format!("peer{at}"), at);
-        command.env("PORT", self.ports[at].to_string());
+    pub(crate) fn start(&mut self, index: usize) {
+        let mut command = self.command(&self.programs[index], &format!("peer{index}"), index);
+        command.env("PORT", self.ports[index].to_string());
         command.stdout(Stdio::null());
         if let Some(bug) = self.bug {
-            command.env(BUG, bug);
+            command.env(BUG_ENV, bug);
         }
-        let mut child = command.spawn().expect("a process");
-        while TcpStream::connect(("127.0.0.1", self.ports[at])).is_err() {
-            assert!(child.try_wait().expect("a child").is_none(), "it runs");
+        let mut child = command.spawn().expect("spawn the replica");
+        while TcpStream::connect(("127.0.0.1", self.ports[index])).is_err() {
+            assert!(
+                child.try_wait().expect("poll the replica").is_none(),
+                "the replica exited during startup"
+            );
             std::thread::yield_now();
         }
-        self.replicas[at] = Some(child);
+        self.replicas[index] = Some(child);
     }
 
-    pub(crate) fn kill(&mut self, at: usize) {
-        let mut child = self.replicas[at].take().expect("a replica that runs");
-        child.kill().expect("killed");
-        child.wait().expect("gone");
+    pub(crate) fn kill(&mut self, index: usize) {
+        let mut child = self.replicas[index].take().expect("the replica is running");
+        child.kill().expect("kill the replica");
+        child.wait().expect("reap the replica");
     }
 
-    /// Runs a client and returns what it has written.
-    pub(crate) fn result_of(&self, client: &Program) -> String {
+    /// Runs a client to completion and returns the contents of its result file.
+    pub(crate) fn run_client(&self, client: &Program) -> String {
         let output = self.command(client, "client", 3).output();
-        let output = output.expect("a client");
+        let output = output.expect("run the client");
         assert!(output.status.success(), "{output:?}");
-        let result = self.dir.join("client").join(RESULT);
-        std::fs::read_to_string(result).expect("a result")
+        let result = self.dir.join("client").join(RESULT_FILE);
+        std::fs::read_to_string(result).expect("read the result file")
     }
 
-    /// Asks a replica; returns the status and the answer.
-    pub(crate) fn ask(&self, at: usize, method: &str, path: &str, body: &str) -> (u16, Value) {
-        Self::try_to_ask(self.ports[at], method, path, body).expect("an answer")
+    /// Sends an HTTP request to a replica and returns the status code and JSON body. Panics on I/O
+    /// errors.
+    pub(crate) fn request(
+        &self,
+        index: usize,
+        method: &str,
+        path: &str,
+        body: &str,
+    ) -> (u16, Value) {
+        Self::try_request(self.ports[index], method, path, body).expect("the replica responds")
     }
 
-    /// Asks whoever listens on a port.
-    pub(crate) fn try_to_ask(
+    /// Sends an HTTP request to a local port and returns the status code and JSON body.
+    pub(crate) fn try_request(
         port: u16,
         method: &str,
         path: &str,
         body: &str,
     ) -> io::Result<(u16, Value)> {
         let mut stream = TcpStream::connect(("127.0.0.1", port))?;
-        stream.set_read_timeout(Some(LIMIT))?;
+        stream.set_read_timeout(Some(READ_TIMEOUT))?;
         let length = body.len();
         let head = format!("{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n");
         write!(stream, "{head}Content-Length: {length}\r\n\r\n{body}")?;
         let mut text = String::new();
         stream.read_to_string(&mut text)?;
-        let cut = || io::Error::from(io::ErrorKind::UnexpectedEof);
-        let (head, body) = text.split_once("\r\n\r\n").ok_or_else(cut)?;
-        let status = head.split(' ').nth(1).expect("a status");
+        let truncated = || io::Error::from(io::ErrorKind::UnexpectedEof);
+        let (head, body) = text.split_once("\r\n\r\n").ok_or_else(truncated)?;
+        let status = head
+            .split(' ')
+            .nth(1)
+            .expect("the response has a status code");
         let body = serde_json::from_str(body).unwrap_or(Value::Null);
-        Ok((status.parse().expect("a number"), body))
+        Ok((status.parse().expect("the status code is a number"), body))
     }
 
-    pub(crate) fn put(&self, at: usize, key: &str, value: &str) -> (u16, Value) {
-        let (status, mut body) = self.ask(at, "PUT", &format!("/kv/{key}"), value);
+    pub(crate) fn put(&self, index: usize, key: &str, value: &str) -> (u16, Value) {
+        let (status, mut body) = self.request(index, "PUT", &format!("/kv/{key}"), value);
         (status, body["version"].take())
     }
 
-    pub(crate) fn get(&self, at: usize, key: &str) -> (u16, Value) {
-        let (status, mut body) = self.ask(at, "GET", &format!("/kv/{key}"), "");
+    pub(crate) fn get(&self, index: usize, key: &str) -> (u16, Value) {
+        let (status, mut body) = self.request(index, "GET", &format!("/kv/{key}"), "");
         (status, body["value"].take())
     }
 }

@@ -1,13 +1,13 @@
-//! What clients saw, and whether an atomic store can have shown it to them.
+//! Client histories, and a linearizability check for them.
 
 use std::collections::BTreeSet;
 
 use nodes::quorum::{Reply, Version};
 
-/// What a client asked.
+/// The kind of a client operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum What {
-    /// Values differ from PUT to PUT.
+pub(crate) enum OpKind {
+    /// A write. Every PUT in a history has a unique value.
     Put(String),
     Get,
 }
@@ -16,101 +16,104 @@ pub(crate) enum What {
 pub(crate) struct Operation {
     pub(crate) client: usize,
     pub(crate) key: String,
-    pub(crate) what: What,
-    pub(crate) invoked: u64,
+    pub(crate) kind: OpKind,
+    pub(crate) invoked_at: u64,
     pub(crate) returned: Option<(u64, Reply)>,
 }
 
 impl Operation {
-    /// When it was over; never for one whose outcome is unknown.
-    fn end(&self) -> u64 {
+    /// Returns the completion time, or `u64::MAX` if the outcome is indeterminate.
+    fn completed_at(&self) -> u64 {
         match &self.returned {
             None | Some((_, Reply::NoQuorum { .. })) => u64::MAX,
             Some((at, _)) => *at,
         }
     }
 
-    /// The version that it took or found; outside, none when its outcome is unknown, inside, none
-    /// when the key was absent.
+    /// Returns the version that the operation wrote or read. `None` means that the outcome is
+    /// indeterminate, and `Some(None)` that the key was absent.
     fn version(&self) -> Option<Option<&Version>> {
         match &self.returned.as_ref()?.1 {
             Reply::Stored(version) => Some(Some(version)),
             Reply::Found(entry) => Some(Some(&entry.version)),
-            Reply::Absent => Some(None),
+            Reply::NotFound => Some(None),
             Reply::NoQuorum { .. } => None,
         }
     }
 }
 
-/// What is wrong even for those who look at values only.
-pub(crate) const SEEN_BY_CLIENTS: &str = "not linearizable";
+/// The violation that clients can observe from values alone, without looking at versions.
+pub(crate) const NOT_LINEARIZABLE: &str = "not linearizable";
 
-/// What is wrong with a history, by a name each.
-pub(crate) fn violations(history: &[Operation]) -> BTreeSet<&'static str> {
+/// Returns the names of all violations in a history.
+pub(crate) fn find_violations(history: &[Operation]) -> BTreeSet<&'static str> {
     let mut seen = BTreeSet::new();
     for a in history {
         for b in history.iter().filter(|b| b.key == a.key) {
             let (Some(first), Some(second)) = (a.version(), b.version()) else {
                 continue;
             };
-            let both_put = [a, b].iter().all(|o| matches!(o.what, What::Put(_)));
+            let both_put = [a, b].iter().all(|o| matches!(o.kind, OpKind::Put(_)));
             if both_put && first == second && !std::ptr::eq(a, b) {
                 seen.insert("version taken twice");
             }
-            if a.end() < b.invoked && second < first {
+            if a.completed_at() < b.invoked_at && second < first {
                 seen.insert("older than before");
             }
         }
     }
     let keys: BTreeSet<&str> = history.iter().map(|o| o.key.as_str()).collect();
     let is_atomic = |key: &&str| {
-        let of_key: Vec<&Operation> = history.iter().filter(|o| o.key == *key).collect();
-        is_linearizable(&of_key)
+        let key_ops: Vec<&Operation> = history.iter().filter(|o| o.key == *key).collect();
+        is_linearizable(&key_ops)
     };
     if !keys.iter().all(is_atomic) {
-        seen.insert(SEEN_BY_CLIENTS);
+        seen.insert(NOT_LINEARIZABLE);
     }
     seen
 }
 
-/// Whether there is an order of these operations on one key that explains what they returned, by
-/// trying. Versions play no part in it.
+/// Returns whether these operations on one key are linearizable, by exhaustive search. Ignores
+/// versions.
 pub(crate) fn is_linearizable(operations: &[&Operation]) -> bool {
-    // What was not answered explains nothing, unless somebody found it.
-    let found = |value: &str| {
-        let has_it = |o: &&Operation| match &o.returned {
+    // An indeterminate operation matters only if it is a PUT whose value was read.
+    let was_read = |value: &str| {
+        let returned_value = |o: &&Operation| match &o.returned {
             Some((_, Reply::Found(entry))) => entry.value == value,
             _ => false,
         };
-        operations.iter().any(has_it)
+        operations.iter().any(returned_value)
     };
-    let matters = |o: &&&Operation| match &o.what {
-        What::Put(value) => o.end() < u64::MAX || found(value),
-        What::Get => o.end() < u64::MAX,
+    let is_relevant = |o: &&&Operation| match &o.kind {
+        OpKind::Put(value) => o.completed_at() < u64::MAX || was_read(value),
+        OpKind::Get => o.completed_at() < u64::MAX,
     };
-    let operations: Vec<&Operation> = operations.iter().filter(matters).copied().collect();
-    assert!(operations.len() <= 128, "a set of bits");
+    let operations: Vec<&Operation> = operations.iter().filter(is_relevant).copied().collect();
+    assert!(
+        operations.len() <= 128,
+        "the operations must fit in a u128 bit set"
+    );
     let mut seen = BTreeSet::new();
     let mut todo: Vec<(u128, Option<&str>)> = vec![(0, None)];
     while let Some((done, value)) = todo.pop() {
-        let is_open = |i: &usize| done & (1 << i) == 0;
-        let open = || (0..operations.len()).filter(is_open);
-        let deadline = open().map(|i| operations[i].end()).min();
+        let is_pending = |i: &usize| done & (1 << i) == 0;
+        let pending = || (0..operations.len()).filter(is_pending);
+        let deadline = pending().map(|i| operations[i].completed_at()).min();
         if deadline.is_none_or(|end| end == u64::MAX) {
             return true;
         }
-        let may_be_next = |i: &usize| Some(operations[*i].invoked) <= deadline;
-        // A GET that fits changes nothing: it may as well come now.
-        let next = match open()
+        let may_be_next = |i: &usize| Some(operations[*i].invoked_at) <= deadline;
+        // A matching GET does not change the state, so it is safe to linearize it greedily.
+        let next = match pending()
             .filter(may_be_next)
-            .find(|i| fits(operations[*i], value))
+            .find(|i| is_matching_read(operations[*i], value))
         {
             Some(get) => vec![(get, value)],
-            None => open()
+            None => pending()
                 .filter(may_be_next)
-                .filter_map(|i| match &operations[i].what {
-                    What::Put(put) => Some((i, Some(put.as_str()))),
-                    What::Get => None,
+                .filter_map(|i| match &operations[i].kind {
+                    OpKind::Put(put) => Some((i, Some(put.as_str()))),
+                    OpKind::Get => None,
                 })
                 .collect(),
         };
@@ -123,11 +126,11 @@ pub(crate) fn is_linearizable(operations: &[&Operation]) -> bool {
     false
 }
 
-/// Whether this is a GET that may return what it did while the key has this value.
-fn fits(operation: &Operation, value: Option<&str>) -> bool {
+/// Returns whether `operation` is a GET whose result matches the register's `value`.
+fn is_matching_read(operation: &Operation, value: Option<&str>) -> bool {
     match &operation.returned {
         Some((_, Reply::Found(entry))) => value == Some(&*entry.value),
-        Some((_, Reply::Absent)) => value.is_none(),
+        Some((_, Reply::NotFound)) => value.is_none(),
         _ => false,
     }
 }

@@ -1,4 +1,4 @@
-//! Replicas of the quorum store: in a simulated network, and as processes.
+//! Tests quorum replicas, both in a simulated network and as real processes.
 
 mod cluster;
 mod history;

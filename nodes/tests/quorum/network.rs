@@ -1,76 +1,77 @@
-//! Replicas in a network that delays, loses and reorders, on machines that crash.
+//! A discrete-event simulation of replicas, with message delay, loss, reordering and crashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use nodes::quorum::{Answer, Ask, Call, Effect, Replica, Reply};
+use nodes::quorum::{CallId, Effect, OutboundRequest, PeerResponse, Replica, Reply};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::history::{Operation, What};
+use crate::history::{OpKind, Operation};
 
-/// How long a replica waits for a peer.
+/// The timeout of a request to a peer.
 pub(crate) const TIMEOUT_MS: u64 = 500;
 
 struct Machine {
-    /// None while it is down.
+    /// `None` while the machine is down.
     replica: Option<Replica>,
     disk: Vec<String>,
-    /// How often it was started. What was asked in an earlier life is not waited for.
-    life: u32,
+    /// The number of times the machine has started. Responses to earlier incarnations are dropped.
+    incarnation: u32,
 }
 
-/// Something that will happen.
+/// A scheduled simulation event.
 enum Event {
-    /// A question reaches a peer.
-    Question(Question),
-    /// A question leaves later than it was decided on.
-    Ask(usize, u32, Ask),
-    /// The answer to a question, or the end of waiting for it.
-    Answer(Question, Option<Answer>),
-    /// A machine that is down starts again.
-    Start(usize),
-    /// A client that waits for nobody does what comes next.
+    /// A request arrives at a peer.
+    Request(Rpc),
+    /// A replica sends a request that it had delayed.
+    DelayedSend(usize, u32, OutboundRequest),
+    /// A response arrives. `None` means that the request failed or timed out.
+    Response(Rpc, Option<PeerResponse>),
+    /// A crashed machine restarts.
+    Restart(usize),
+    /// A client invokes its next operation.
     Client(usize),
 }
 
 #[derive(Clone)]
-struct Question {
+struct Rpc {
     id: u64,
     from: usize,
-    life: u32,
+    incarnation: u32,
     to: usize,
-    ask: Ask,
-    /// When the answer comes if it comes, measured from the question's arrival; never when lost.
-    back_ms: Option<u64>,
+    outbound: OutboundRequest,
+    /// The delay of the response after the request arrives, or `None` if the response is lost.
+    response_delay_ms: Option<u64>,
 }
 
-/// What may go wrong, in percent.
+/// The parameters of random fault injection. `loss` and `crash` are probabilities in percent.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Chances {
+pub(crate) struct FaultConfig {
     pub(crate) loss: u32,
     pub(crate) crash: u32,
-    /// The longest way between two replicas; each message draws its own.
-    pub(crate) delay_ms: u64,
+    /// The maximum one-way latency. Each message samples its own latency.
+    pub(crate) max_delay_ms: u64,
 }
 
 pub(crate) struct Network {
     bug: Option<&'static str>,
     machines: Vec<Machine>,
     events: BTreeMap<(u64, u64), Event>,
-    made: u64,
-    waiting: BTreeSet<u64>,
+    last_id: u64,
+    pending_rpcs: BTreeSet<u64>,
     pub(crate) now_ms: u64,
-    pub(crate) chances: Chances,
-    /// Links with a delay of their own; without one they are cut.
+    pub(crate) faults: FaultConfig,
+    /// Fixed latencies by (caller, callee), which apply to both request and response. `None` cuts
+    /// the link.
     pub(crate) links: BTreeMap<(usize, usize), Option<u64>>,
     pub(crate) rng: ChaCha8Rng,
     pub(crate) history: Vec<Operation>,
-    /// How many operations each client still has to do, and on how many keys.
-    to_do: BTreeMap<usize, usize>,
+    /// The number of operations that each client has yet to invoke.
+    remaining_ops: BTreeMap<usize, usize>,
     keys: usize,
 }
 
-pub(crate) fn name(machine: usize) -> String {
+pub(crate) fn replica_name(machine: usize) -> String {
     format!("peer{machine}")
 }
 
@@ -79,153 +80,163 @@ impl Network {
         let machine = |_| Machine {
             replica: None,
             disk: Vec::new(),
-            life: 0,
+            incarnation: 0,
         };
         let mut network = Self {
             bug,
             machines: (0..replicas).map(machine).collect(),
             events: BTreeMap::new(),
-            made: 0,
-            waiting: BTreeSet::new(),
+            last_id: 0,
+            pending_rpcs: BTreeSet::new(),
             now_ms: 0,
-            chances: Chances::default(),
+            faults: FaultConfig::default(),
             links: BTreeMap::new(),
             rng: ChaCha8Rng::seed_from_u64(seed),
             history: Vec::new(),
-            to_do: BTreeMap::new(),
+            remaining_ops: BTreeMap::new(),
             keys: 1,
         };
         (0..replicas).for_each(|machine| network.start(machine));
         network
     }
 
-    fn start(&mut self, at: usize) {
-        let peers = (0..self.machines.len()).filter(|i| *i != at).map(name);
-        let mut replica = Replica::new(&name(at), peers, self.bug).expect("a bug of the zoo");
-        let machine = &mut self.machines[at];
+    fn start(&mut self, index: usize) {
+        let peers = (0..self.machines.len())
+            .filter(|i| *i != index)
+            .map(replica_name);
+        let mut replica =
+            Replica::new(&replica_name(index), peers, self.bug).expect("the bug name is valid");
+        let machine = &mut self.machines[index];
         machine.disk.iter().for_each(|line| replica.recover(line));
         machine.replica = Some(replica);
-        machine.life += 1;
+        machine.incarnation += 1;
     }
 
-    pub(crate) fn crash(&mut self, at: usize) {
-        self.machines[at].replica = None;
+    pub(crate) fn crash(&mut self, index: usize) {
+        self.machines[index].replica = None;
     }
 
-    fn after(&mut self, ms: u64, event: Event) {
-        self.made += 1;
-        self.events.insert((self.now_ms + ms, self.made), event);
+    fn schedule(&mut self, ms: u64, event: Event) {
+        self.last_id += 1;
+        self.events.insert((self.now_ms + ms, self.last_id), event);
     }
 
-    fn happens(&mut self, percent: u32) -> bool {
+    fn sample_percent(&mut self, percent: u32) -> bool {
         self.rng.random_range(0..100) < percent
     }
 
-    /// How long a message takes on this link; none when it is lost.
-    fn way(&mut self, from: usize, to: usize) -> Option<u64> {
+    /// Samples the latency of a message on a link. Returns `None` if the message is lost.
+    fn sample_latency(&mut self, from: usize, to: usize) -> Option<u64> {
         if let Some(link) = self.links.get(&(from, to)) {
             return *link;
         }
-        let longest_ms = self.chances.delay_ms.max(1);
-        let lost = self.happens(self.chances.loss);
-        let ms = self.rng.random_range(1..=longest_ms);
+        let max_ms = self.faults.max_delay_ms.max(1);
+        let lost = self.sample_percent(self.faults.loss);
+        let ms = self.rng.random_range(1..=max_ms);
         (!lost).then_some(ms)
     }
 
-    /// Carries out what a replica wants; it may crash in the middle.
-    fn carry_out(&mut self, at: usize, effects: Vec<Effect>) {
+    /// Executes a replica's effects. The replica may crash before any of them.
+    fn apply_effects(&mut self, index: usize, effects: Vec<Effect>) {
         for effect in effects {
-            if self.happens(self.chances.crash) {
-                self.crash(at);
+            if self.sample_percent(self.faults.crash) {
+                self.crash(index);
                 let ms = self.rng.random_range(1..3 * TIMEOUT_MS);
-                return self.after(ms, Event::Start(at));
+                return self.schedule(ms, Event::Restart(index));
             }
-            let life = self.machines[at].life;
+            let incarnation = self.machines[index].incarnation;
             match effect {
-                Effect::Append(line) => self.machines[at].disk.push(line),
-                Effect::Ask(ask) if ask.after_ms == 0 => self.ask(at, life, ask),
-                Effect::Ask(ask) => self.after(ask.after_ms, Event::Ask(at, life, ask)),
+                Effect::Append(line) => self.machines[index].disk.push(line),
+                Effect::Send(ask) if ask.delay_ms == 0 => {
+                    self.send_request(index, incarnation, ask)
+                }
+                Effect::Send(ask) => {
+                    self.schedule(ask.delay_ms, Event::DelayedSend(index, incarnation, ask))
+                }
                 Effect::Reply { operation, reply } => {
                     let operation = &mut self.history[operation as usize];
-                    assert!(operation.returned.is_none(), "one reply to each client");
+                    assert!(
+                        operation.returned.is_none(),
+                        "each operation gets one reply"
+                    );
                     operation.returned = Some((self.now_ms, reply));
                     let client = operation.client;
-                    self.after(0, Event::Client(client));
+                    self.schedule(0, Event::Client(client));
                 }
             }
         }
     }
 
-    fn ask(&mut self, from: usize, life: u32, ask: Ask) {
+    fn send_request(&mut self, from: usize, incarnation: u32, ask: OutboundRequest) {
         let peers = 0..self.machines.len();
         let to = peers
             .into_iter()
-            .find(|i| name(*i) == ask.call.peer)
-            .expect("a peer");
-        self.made += 1;
-        let question = Question {
-            id: self.made,
+            .find(|i| replica_name(*i) == ask.call.peer)
+            .expect("the peer exists");
+        self.last_id += 1;
+        let rpc = Rpc {
+            id: self.last_id,
             from,
-            life,
+            incarnation,
             to,
-            ask,
-            back_ms: self.way(from, to),
+            outbound: ask,
+            response_delay_ms: self.sample_latency(from, to),
         };
-        self.waiting.insert(question.id);
-        self.after(TIMEOUT_MS, Event::Answer(question.clone(), None));
-        if let Some(ms) = self.way(from, to) {
-            self.after(ms, Event::Question(question));
+        self.pending_rpcs.insert(rpc.id);
+        self.schedule(TIMEOUT_MS, Event::Response(rpc.clone(), None));
+        if let Some(ms) = self.sample_latency(from, to) {
+            self.schedule(ms, Event::Request(rpc));
         }
     }
 
-    /// Lets the next thing happen; false when nothing will.
+    /// Processes the next event. Returns `false` if there is none.
     pub(crate) fn step(&mut self) -> bool {
         let Some(((now_ms, _), event)) = self.events.pop_first() else {
             return false;
         };
         self.now_ms = now_ms;
         match event {
-            Event::Question(question) => self.serve(question),
-            Event::Answer(question, answer) => self.answer(&question, answer),
-            Event::Ask(at, life, ask) => {
+            Event::Request(rpc) => self.on_request(rpc),
+            Event::Response(rpc, response) => self.on_response(&rpc, response),
+            Event::DelayedSend(at, incarnation, ask) => {
                 let machine = &self.machines[at];
-                if machine.life == life && machine.replica.is_some() {
-                    self.ask(at, life, ask);
+                if machine.incarnation == incarnation && machine.replica.is_some() {
+                    self.send_request(at, incarnation, ask);
                 }
             }
-            Event::Start(at) => self.start(at),
-            Event::Client(client) => self.client(client),
+            Event::Restart(at) => self.start(at),
+            Event::Client(client) => self.invoke_next(client),
         }
         true
     }
 
-    fn serve(&mut self, question: Question) {
-        let machine = &mut self.machines[question.to];
-        let answer = machine.replica.as_mut().map(|replica| {
-            let Ask { key, request, .. } = question.ask.clone();
-            let (line, answer) = replica.serve(&key, request);
+    fn on_request(&mut self, rpc: Rpc) {
+        let machine = &mut self.machines[rpc.to];
+        let response = machine.replica.as_mut().map(|replica| {
+            let OutboundRequest { key, request, .. } = rpc.outbound.clone();
+            let (line, response) = replica.on_request(&key, request);
             machine.disk.extend(line);
-            answer
+            response
         });
-        if let Some(ms) = question.back_ms {
-            self.after(ms, Event::Answer(question, answer));
+        if let Some(ms) = rpc.response_delay_ms {
+            self.schedule(ms, Event::Response(rpc, response));
         }
     }
 
-    fn answer(&mut self, question: &Question, answer: Option<Answer>) {
-        let call: &Call = &question.ask.call;
-        let machine = &mut self.machines[question.from];
-        if !self.waiting.remove(&question.id) || machine.life != question.life {
+    fn on_response(&mut self, rpc: &Rpc, answer: Option<PeerResponse>) {
+        let call: &CallId = &rpc.outbound.call;
+        let machine = &mut self.machines[rpc.from];
+        if !self.pending_rpcs.remove(&rpc.id) || machine.incarnation != rpc.incarnation {
             return;
         }
         if let Some(replica) = &mut machine.replica {
-            let effects = replica.answered(call, answer);
-            self.carry_out(question.from, effects);
+            let effects = replica.on_response(call, answer);
+            self.apply_effects(rpc.from, effects);
         }
     }
 
-    /// Lets everything happen that is to happen before this time.
-    pub(crate) fn pass(&mut self, ms: u64) {
+    /// Advances the clock by `ms`, processing all events scheduled before the new time.
+    pub(crate) fn advance(&mut self, ms: u64) {
         let end_ms = self.now_ms + ms;
         while self
             .events
@@ -237,70 +248,81 @@ impl Network {
         self.now_ms = end_ms;
     }
 
-    /// Begins an operation at a replica; returns its number, or nothing when the replica is down.
+    /// Invokes an operation at a replica. Returns its index in the history, or `None` if the
+    /// replica is down.
     pub(crate) fn invoke(
         &mut self,
         client: usize,
-        at: usize,
+        replica_index: usize,
         key: &str,
-        what: What,
+        kind: OpKind,
     ) -> Option<usize> {
         let number = self.history.len();
-        let replica = self.machines[at].replica.as_mut()?;
-        let effects = match &what {
-            What::Put(value) => replica.put(number as u64, key, value),
-            What::Get => replica.get(number as u64, key),
+        let replica = self.machines[replica_index].replica.as_mut()?;
+        let effects = match &kind {
+            OpKind::Put(value) => replica.put(number as u64, key, value),
+            OpKind::Get => replica.get(number as u64, key),
         };
         self.history.push(Operation {
             client,
             key: key.to_owned(),
-            what,
-            invoked: self.now_ms,
+            kind,
+            invoked_at: self.now_ms,
             returned: None,
         });
-        self.carry_out(at, effects);
+        self.apply_effects(replica_index, effects);
         Some(number)
     }
 
-    /// Does an operation and waits for its reply.
-    pub(crate) fn do_it(&mut self, at: usize, what: What) -> Reply {
-        let number = self.invoke(0, at, "k", what).expect("a replica that is up");
+    /// Invokes an operation on key `k` and runs the simulation until it completes.
+    pub(crate) fn execute(&mut self, replica_index: usize, kind: OpKind) -> Reply {
+        let number = self
+            .invoke(0, replica_index, "k", kind)
+            .expect("a replica that is up");
         while self.history[number].returned.is_none() {
-            assert!(self.step(), "a reply comes");
+            assert!(self.step(), "the operation never completed");
         }
-        // Whoever asks next does so later.
-        self.pass(1);
-        let (_, reply) = self.history[number].returned.clone().expect("a reply");
+        // Advance the clock so that the next operation starts strictly after this one.
+        self.advance(1);
+        let (_, reply) = self.history[number]
+            .returned
+            .clone()
+            .expect("the operation completed");
         reply
     }
 
-    /// Lets so many clients do so many operations each, one after the other, all at random.
+    /// Runs `clients` concurrent clients to completion. Each invokes `operations` random operations
+    /// on `keys` keys.
     pub(crate) fn run(&mut self, clients: usize, operations: usize, keys: usize) {
         self.keys = keys;
         for client in 0..clients {
-            self.to_do.insert(client, operations);
-            self.after(0, Event::Client(client));
+            self.remaining_ops.insert(client, operations);
+            self.schedule(0, Event::Client(client));
         }
         while self.step() {}
     }
 
-    /// A client begins its next operation, unless it is done or waits for a reply.
-    fn client(&mut self, client: usize) {
-        let Some(left) = self.to_do.get_mut(&client).filter(|left| **left > 0) else {
+    /// Invokes a client's next operation, unless it has none left.
+    fn invoke_next(&mut self, client: usize) {
+        let Some(left) = self
+            .remaining_ops
+            .get_mut(&client)
+            .filter(|left| **left > 0)
+        else {
             return;
         };
         *left -= 1;
         let at = self.rng.random_range(0..self.machines.len());
         let key = format!("k{}", self.rng.random_range(0..self.keys));
-        let what = match self.happens(50) {
-            true => What::Put(format!("v{}", self.history.len())),
-            false => What::Get,
+        let kind = match self.sample_percent(50) {
+            true => OpKind::Put(format!("v{}", self.history.len())),
+            false => OpKind::Get,
         };
-        let begun = self.invoke(client, at, &key, what);
-        let replied = begun.is_some_and(|number| self.history[number].returned.is_some());
+        let invoked = self.invoke(client, at, &key, kind);
+        let replied = invoked.is_some_and(|number| self.history[number].returned.is_some());
         if !replied {
-            // One that hears nothing goes on some time.
-            self.after(4 * TIMEOUT_MS, Event::Client(client));
+            // Schedule a timeout, so that the client continues even without a reply.
+            self.schedule(4 * TIMEOUT_MS, Event::Client(client));
         }
     }
 }

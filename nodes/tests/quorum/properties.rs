@@ -1,10 +1,11 @@
-//! Under random faults the store stays atomic, and without too many of them it answers.
+//! Property tests: the store is linearizable under random faults, and available while a majority is
+//! up.
 
 use nodes::quorum::{QUORUM_BUGS, Reply};
 use proptest::prelude::*;
 
-use crate::history::{SEEN_BY_CLIENTS, violations};
-use crate::network::{Chances, Network};
+use crate::history::{NOT_LINEARIZABLE, find_violations};
+use crate::network::{FaultConfig, Network};
 
 proptest! {
     #![proptest_config(ProptestConfig {
@@ -14,7 +15,7 @@ proptest! {
     })]
 
     #[test]
-    fn replicas_are_an_atomic_store_under_every_fault(
+    fn store_is_linearizable_under_random_faults(
         seed: u64,
         replicas in 1usize..=5,
         loss in prop::sample::select(&[0, 2, 10, 30][..]),
@@ -22,16 +23,16 @@ proptest! {
         delay_ms in prop::sample::select(&[1, 20, 300, 900][..]),
     ) {
         let mut network = Network::new(replicas, None, seed);
-        network.chances = Chances { loss, crash, delay_ms };
+        network.faults = FaultConfig { loss, crash, max_delay_ms: delay_ms };
         network.run(4, 12, 2);
-        let seen = violations(&network.history);
+        let seen = find_violations(&network.history);
         prop_assert!(seen.is_empty(), "{seen:?}");
     }
 
     #[test]
-    fn without_loss_everybody_is_answered(seed: u64, down in 0usize..=2) {
+    fn all_operations_succeed_with_majority_up(seed: u64, down in 0usize..=2) {
         let mut network = Network::new(5, None, seed);
-        network.chances.delay_ms = 100;
+        network.faults.max_delay_ms = 100;
         (0..down).for_each(|machine| network.crash(machine));
         network.run(4, 12, 2);
         for operation in &network.history {
@@ -43,17 +44,17 @@ proptest! {
 }
 
 #[test]
-fn bugs_show_under_random_faults_too() {
+fn random_faults_expose_every_bug() {
     for bug in QUORUM_BUGS {
         let caught = |seed: &u64| {
             let mut network = Network::new(3, Some(bug.name), *seed);
-            network.chances = Chances {
+            network.faults = FaultConfig {
                 loss: 20,
                 crash: 0,
-                delay_ms: 300,
+                max_delay_ms: 300,
             };
             network.run(4, 12, 1);
-            violations(&network.history).contains(SEEN_BY_CLIENTS)
+            find_violations(&network.history).contains(NOT_LINEARIZABLE)
         };
         let count = (0..100).filter(caught).count();
         println!("{}: {count} of 100", bug.name);

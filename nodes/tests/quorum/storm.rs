@@ -1,4 +1,5 @@
-//! Clients at three processes all at once, while these are killed and started again.
+//! A stress test: concurrent clients use three replica processes that are repeatedly killed and
+//! restarted.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -6,77 +7,78 @@ use nodes::quorum::Reply;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::history::{Operation, What, violations};
+use crate::history::{OpKind, Operation, find_violations};
 
 const CLIENTS: usize = 4;
 const OPERATIONS: usize = 30;
 
-/// How many operations are done between two kills.
-const PACE: usize = 8;
+/// The number of operations between two kills.
+const OPERATIONS_PER_KILL: usize = 8;
 
-/// What clients and the one who kills know of each other.
+/// The logical clock and counters shared by the clients and the thread that kills replicas.
 #[derive(Default)]
-struct Storm {
+struct Progress {
     clock: AtomicU64,
-    done: AtomicUsize,
+    completed: AtomicUsize,
     killed: AtomicUsize,
 }
 
-impl Storm {
-    fn now(&self) -> u64 {
+impl Progress {
+    fn tick(&self) -> u64 {
         self.clock.fetch_add(1, Ordering::SeqCst)
     }
 
-    /// Whether so much is done that so many more kills are due.
-    fn is_time(&self, more: usize) -> bool {
+    /// Returns whether enough operations have completed for `count` more kills.
+    fn has_kills_due(&self, count: usize) -> bool {
         let killed = self.killed.load(Ordering::SeqCst);
-        self.done.load(Ordering::SeqCst) >= PACE * (killed + more)
+        self.completed.load(Ordering::SeqCst) >= OPERATIONS_PER_KILL * (killed + count)
     }
 }
 
-/// What a client at these ports saw. Every third operation is a GET of the key that was written
-/// before it.
-fn client(number: usize, ports: &[u16], storm: &Storm) -> Vec<Operation> {
-    let mut seen = Vec::new();
+/// Runs one client against `ports` and returns its history. Every third operation is a GET of the
+/// key that the client has just written.
+fn run_client(number: usize, ports: &[u16], progress: &Progress) -> Vec<Operation> {
+    let mut history = Vec::new();
     for i in 0..OPERATIONS {
-        // Those who meet a dead replica are quick: they wait for the next kill.
-        while storm.is_time(3) {
+        // Requests to a dead replica fail fast, so keep the clients from running too far ahead of
+        // the kills.
+        while progress.has_kills_due(3) {
             std::thread::yield_now();
         }
         let key = format!("k{}", (i / 3 + number) % 3);
-        let what = match i % 3 {
-            2 => What::Get,
-            _ => What::Put(format!("{number}-{i}")),
+        let kind = match i % 3 {
+            2 => OpKind::Get,
+            _ => OpKind::Put(format!("{number}-{i}")),
         };
-        let (method, value) = match &what {
-            What::Put(value) => ("PUT", value.as_str()),
-            What::Get => ("GET", ""),
+        let (method, value) = match &kind {
+            OpKind::Put(value) => ("PUT", value.as_str()),
+            OpKind::Get => ("GET", ""),
         };
-        let invoked = storm.now();
+        let invoked = progress.tick();
         let port = ports[(number + i) % ports.len()];
-        let answer = Cluster::try_to_ask(port, method, &format!("/kv/{key}"), value);
-        let reply = match answer {
-            Ok((200, body)) => reply_of(&what, body),
-            Ok((404, _)) => Some(Reply::Absent),
+        let response = Cluster::try_request(port, method, &format!("/kv/{key}"), value);
+        let reply = match response {
+            Ok((200, body)) => parse_reply(&kind, body),
+            Ok((404, _)) => Some(Reply::NotFound),
             Ok(_) | Err(_) => None,
         };
-        seen.push(Operation {
+        history.push(Operation {
             client: number,
             key,
-            what,
-            invoked,
-            returned: reply.map(|reply| (storm.now(), reply)),
+            kind,
+            invoked_at: invoked,
+            returned: reply.map(|reply| (progress.tick(), reply)),
         });
-        storm.done.fetch_add(1, Ordering::SeqCst);
+        progress.completed.fetch_add(1, Ordering::SeqCst);
     }
-    seen
+    history
 }
 
-/// What an answer means, unless it was cut off.
-fn reply_of(what: &What, body: Value) -> Option<Reply> {
-    match what {
-        What::Get => serde_json::from_value(body).ok().map(Reply::Found),
-        What::Put(_) => {
+/// Parses the body of a 200 response. Returns `None` if it was truncated.
+fn parse_reply(kind: &OpKind, body: Value) -> Option<Reply> {
+    match kind {
+        OpKind::Get => serde_json::from_value(body).ok().map(Reply::Found),
+        OpKind::Put(_) => {
             let version = serde_json::from_value(body.get("version")?.clone());
             version.ok().map(Reply::Stored)
         }
@@ -84,38 +86,41 @@ fn reply_of(what: &What, body: Value) -> Option<Reply> {
 }
 
 #[test]
-fn replicas_that_are_killed_all_the_time_are_an_atomic_store() {
+fn store_is_linearizable_under_repeated_kills() {
     let mut cluster = Cluster::new("quorum-storm");
     (0..3).for_each(|at| cluster.start(at));
-    let storm = Storm::default();
+    let progress = Progress::default();
     let ports = cluster.ports.clone();
     let history: Vec<Operation> = std::thread::scope(|scope| {
-        let begin = |number| {
-            let (ports, storm) = (&ports, &storm);
-            scope.spawn(move || client(number, ports, storm))
+        let spawn_client = |number| {
+            let (ports, progress) = (&ports, &progress);
+            scope.spawn(move || run_client(number, ports, progress))
         };
-        let clients: Vec<_> = (0..CLIENTS).map(begin).collect();
+        let clients: Vec<_> = (0..CLIENTS).map(spawn_client).collect();
         while !clients
             .iter()
             .all(std::thread::ScopedJoinHandle::is_finished)
         {
-            if storm.is_time(1) {
-                let victim = storm.killed.load(Ordering::SeqCst) % 3;
+            if progress.has_kills_due(1) {
+                let victim = progress.killed.load(Ordering::SeqCst) % 3;
                 cluster.kill(victim);
                 cluster.start(victim);
-                storm.killed.fetch_add(1, Ordering::SeqCst);
+                progress.killed.fetch_add(1, Ordering::SeqCst);
             }
             std::thread::yield_now();
         }
         let seen = clients
             .into_iter()
-            .map(|client| client.join().expect("a client"));
+            .map(|client| client.join().expect("the client does not panic"));
         seen.flatten().collect()
     });
-    let killed = storm.killed.into_inner();
-    assert!(killed >= CLIENTS * OPERATIONS / PACE - 3, "{killed}");
+    let killed = progress.killed.into_inner();
+    assert!(
+        killed >= CLIENTS * OPERATIONS / OPERATIONS_PER_KILL - 3,
+        "{killed}"
+    );
     let answered = history.iter().filter(|o| o.returned.is_some()).count();
     assert!(answered > CLIENTS * OPERATIONS / 3, "{answered}");
-    let seen = violations(&history);
+    let seen = find_violations(&history);
     assert!(seen.is_empty(), "{seen:?}: {history:#?}");
 }

@@ -1,5 +1,5 @@
-//! The directory of a campaign. It stays usable after a kill at any moment: records are only
-//! appended, a line that was cut off is ignored, and other files are replaced atomically.
+//! The on-disk layout of a campaign. It survives a kill at any point: records are appended, a
+//! truncated line is ignored, and all other writes are atomic replacements.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -8,51 +8,56 @@ use std::path::{Path, PathBuf};
 
 use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
-use crate::run_dir::{RunDirError, open_regular, read_json, write_atomically, write_json};
+use crate::run_dir::{RunDirError, open_regular_file, read_json, write_atomically, write_json};
 
-/// Maximum size of the records: about ten million runs.
-const MAX_BYTES: u64 = 4 << 30;
+/// The maximum size of the records file, enough for about ten million runs.
+const MAX_RECORDS_BYTES: u64 = 4 << 30;
 
-/// The plan.
-pub const MANIFEST: &str = "manifest.json";
-/// A line for each run that has ended.
-pub const RECORDS: &str = "results.jsonl";
-/// The verdict.
-pub const CAMPAIGN: &str = "campaign.json";
-/// A directory for each run, by its id.
-pub const RUNS: &str = "runs";
+/// The name of the file that holds the campaign's manifest.
+pub const MANIFEST_FILE: &str = "manifest.json";
+/// The name of the JSON Lines file with one record per completed run.
+pub const RECORDS_FILE: &str = "results.jsonl";
+/// The name of the file that holds the campaign's verdict.
+pub const CAMPAIGN_FILE: &str = "campaign.json";
+/// The name of the directory that contains the run directories, each named after its run ID.
+pub const RUNS_DIR: &str = "runs";
 
-/// The directory at a path.
+/// A handle to the campaign directory at the given path.
 #[derive(Debug, Clone, Copy)]
 pub struct CampaignDir<'a>(pub &'a Path);
 
 impl CampaignDir<'_> {
-    /// The directory of a run.
+    /// Returns the path of the directory for run `id`.
     #[must_use]
-    pub fn run(self, id: &str) -> PathBuf {
-        self.0.join(RUNS).join(id)
+    pub fn run_path(self, id: &str) -> PathBuf {
+        self.0.join(RUNS_DIR).join(id)
     }
 
-    /// Reads the plan.
+    /// Reads the manifest.
     ///
     /// # Errors
-    /// When this is no directory of a campaign.
-    pub fn manifest(self) -> Result<Manifest, RunDirError> {
-        read_json(&self.0.join(MANIFEST))
+    ///
+    /// Fails if the manifest is missing or invalid.
+    pub fn read_manifest(self) -> Result<Manifest, RunDirError> {
+        read_json(&self.0.join(MANIFEST_FILE))
     }
 
-    /// Reads the plan and all whole records.
+    /// Reads the manifest and the run records, skipping truncated or malformed lines.
     ///
     /// # Errors
-    /// When this is no directory of a campaign, or cannot be read.
+    ///
+    /// Fails if the manifest is missing or invalid, or if the records file exists but cannot be
+    /// read.
     pub fn read(self) -> Result<Records, RunDirError> {
         let mut records = Records {
-            manifest: self.manifest()?,
+            manifest: self.read_manifest()?,
             runs: BTreeMap::new(),
         };
-        let path = self.0.join(RECORDS);
+        let path = self.0.join(RECORDS_FILE);
         let mut bytes = Vec::new();
-        match open_regular(&path, MAX_BYTES).and_then(|mut file| file.read_to_end(&mut bytes)) {
+        match open_regular_file(&path, MAX_RECORDS_BYTES)
+            .and_then(|mut file| file.read_to_end(&mut bytes))
+        {
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 return Err(RunDirError::read(&path)(error));
             }
@@ -61,41 +66,45 @@ impl CampaignDir<'_> {
         let text = String::from_utf8_lossy(&bytes);
         text.lines()
             .filter_map(|line| serde_json::from_str(line).ok())
-            .for_each(|run| records.add(run));
+            .for_each(|run| records.insert(run));
         Ok(records)
     }
 
-    /// Writes the plan, the records in its order, and the verdict.
+    /// Writes the manifest, the records sorted by cell and run number, and the campaign's verdict.
+    /// Returns the verdict.
     ///
     /// # Errors
-    /// When a file cannot be written.
+    ///
+    /// Fails if a file cannot be written.
     pub fn write(self, records: &Records) -> Result<CampaignDocument, RunDirError> {
-        write_json(&self.0.join(MANIFEST), &records.manifest)?;
+        write_json(&self.0.join(MANIFEST_FILE), &records.manifest)?;
         let mut lines = Vec::new();
         records
             .runs
             .values()
-            .for_each(|record| lines.extend(line(record)));
-        write_atomically(&self.0.join(RECORDS), &lines)?;
-        let document = CampaignDocument::of(records);
-        write_json(&self.0.join(CAMPAIGN), &document)?;
+            .for_each(|record| lines.extend(to_json_line(record)));
+        write_atomically(&self.0.join(RECORDS_FILE), &lines)?;
+        let document = CampaignDocument::from_records(records);
+        write_json(&self.0.join(CAMPAIGN_FILE), &document)?;
         Ok(document)
     }
 
-    /// Appends a record by a single write.
+    /// Appends a record to the records file in a single write.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the file does not exist or cannot be written.
     pub fn append(self, record: &RunRecord) -> Result<(), RunDirError> {
-        let path = self.0.join(RECORDS);
+        let path = self.0.join(RECORDS_FILE);
         let file = File::options().append(true).open(&path);
-        file.and_then(|mut file| file.write_all(&line(record)))
+        file.and_then(|mut file| file.write_all(&to_json_line(record)))
             .map_err(RunDirError::write(&path))
     }
 
-    /// The verdict of the last campaign of the same name beside it that began earlier and ended.
+    /// Returns the result of the most recent earlier campaign in the same parent directory that has
+    /// the same name and shard as `own` and has finished.
     #[must_use]
-    pub fn previous(self, own: &Manifest) -> Option<CampaignDocument> {
+    pub fn previous_result(self, own: &Manifest) -> Option<CampaignDocument> {
         let path = self.0.canonicalize().ok()?;
         let mut earlier: Vec<PathBuf> = fs::read_dir(path.parent()?)
             .ok()?
@@ -104,18 +113,18 @@ impl CampaignDir<'_> {
             .collect();
         earlier.retain(|other| *other < path);
         earlier.sort_unstable();
-        let is_like = |other: Manifest| {
+        let is_comparable = |other: Manifest| {
             (&other.name, other.shard) == (&own.name, own.shard)
                 && other.missing_shards().is_empty()
         };
         let last = earlier
             .iter()
-            .rfind(|other| CampaignDir(other).manifest().is_ok_and(is_like))?;
-        read_json(&last.join(CAMPAIGN)).ok()
+            .rfind(|other| CampaignDir(other).read_manifest().is_ok_and(is_comparable))?;
+        read_json(&last.join(CAMPAIGN_FILE)).ok()
     }
 }
 
-fn line(record: &RunRecord) -> Vec<u8> {
+fn to_json_line(record: &RunRecord) -> Vec<u8> {
     let mut line = serde_json::to_vec(record).unwrap_or_default();
     line.push(b'\n');
     line

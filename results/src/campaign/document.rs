@@ -50,12 +50,12 @@ pub struct CellResult {
     /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
     pub not_done: Vec<[u32; 2]>,
     /// The first run for each distinct cause. Failed runs are listed before inconclusive ones.
-    pub failures: Vec<Failure>,
+    pub failures: Vec<CellFailure>,
 }
 
 /// The first run in a cell that failed for a given cause.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Failure {
+pub struct CellFailure {
     /// The anomaly id, or the name of the check that did not pass.
     pub cause: String,
     /// The 1-based number of the run within its cell.
@@ -83,32 +83,33 @@ pub struct ControlResult {
 }
 
 impl CampaignDocument {
-    /// The name of the format.
+    /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/campaign/1";
 
-    /// Judges a campaign, or a shard by its own runs. Takes time in proportion to the plan.
+    /// Computes the verdict of a campaign. A shard is evaluated on its own runs only. Takes time
+    /// linear in the number of planned runs.
     #[must_use]
-    pub fn of(records: &Records) -> Self {
+    pub fn from_records(records: &Records) -> Self {
         let manifest = &records.manifest;
-        let all = (0..manifest.cells.len()).map(|cell| CellResult::of(records, cell));
+        let all = (0..manifest.cells.len()).map(|cell| CellResult::from_records(records, cell));
         let (controls, mut cells): (Vec<_>, Vec<_>) =
-            all.partition(|one| one.cell.control.is_some());
-        cells.retain(|one| one.runs > 0 || !one.not_done.is_empty());
-        let controls = controls_of(&controls);
+            all.partition(|cell| cell.cell.control.is_some());
+        cells.retain(|cell| cell.runs > 0 || !cell.not_done.is_empty());
+        let controls = control_results(&controls);
         let sum = |count: fn(&CellResult) -> usize| cells.iter().map(count).sum::<usize>();
-        let mut verdict = Verdict::merge(cells.iter().map(|one| one.verdict));
+        let mut verdict = Verdict::merge(cells.iter().map(|cell| cell.verdict));
         let mut summary = format!(
             "{} of {} runs failed",
-            sum(|one| one.invalid),
-            sum(|one| one.runs)
+            sum(|cell| cell.invalid),
+            sum(|cell| cell.runs)
         );
-        match sum(|one| one.unknown) {
+        match sum(|cell| cell.unknown) {
             0 => summary += ".",
             unknown => summary += &format!(", {unknown} inconclusive."),
         }
-        if let Some(lack) = lack(records, &cells, &controls) {
+        if let Some(reason) = incomplete_reason(records, &cells, &controls) {
             verdict = verdict.max(Verdict::Unknown);
-            summary += &format!(" {lack}");
+            summary += &format!(" {reason}");
         }
         let misbehaving = controls
             .iter()
@@ -150,19 +151,27 @@ impl CampaignDocument {
     }
 }
 
-/// What keeps a campaign from being complete.
-fn lack(records: &Records, cells: &[CellResult], controls: &[ControlResult]) -> Option<String> {
-    const NAMED: usize = 10;
+/// Returns a message that explains why the campaign is incomplete, or `None` if it is complete.
+fn incomplete_reason(
+    records: &Records,
+    cells: &[CellResult],
+    controls: &[ControlResult],
+) -> Option<String> {
+    const MAX_LISTED_SHARDS: usize = 10;
     let (manifest, missing) = (&records.manifest, records.manifest.missing_shards());
-    let is_open =
-        manifest.shard == Shard::WHOLE && controls.iter().any(|one| one.behaves.is_none());
+    let has_undecided_control =
+        manifest.shard == Shard::WHOLE && controls.iter().any(|control| control.behaves.is_none());
     let lacks_runs =
-        |one: &CellResult| one.runs == 0 || !manifest.is_timed && !one.not_done.is_empty();
+        |result: &CellResult| result.runs == 0 || !manifest.is_timed && !result.not_done.is_empty();
     if missing == [manifest.shard] {
         Some("The campaign is incomplete. Run the same command to resume it.".to_owned())
     } else if !missing.is_empty() {
-        let names: Vec<String> = missing.iter().take(NAMED).map(Shard::to_string).collect();
-        let more = if missing.len() > NAMED {
+        let names: Vec<String> = missing
+            .iter()
+            .take(MAX_LISTED_SHARDS)
+            .map(Shard::to_string)
+            .collect();
+        let more = if missing.len() > MAX_LISTED_SHARDS {
             " and more"
         } else {
             ""
@@ -172,27 +181,28 @@ fn lack(records: &Records, cells: &[CellResult], controls: &[ControlResult]) -> 
             names.join(", ")
         ))
     } else {
-        (is_open || cells.iter().any(lacks_runs)).then(|| "Some runs are missing.".to_owned())
+        (has_undecided_control || cells.iter().any(lacks_runs))
+            .then(|| "Some runs are missing.".to_owned())
     }
 }
 
-fn controls_of(cells: &[CellResult]) -> Vec<ControlResult> {
+fn control_results(cells: &[CellResult]) -> Vec<ControlResult> {
     let mut groups: BTreeMap<_, Vec<&CellResult>> = BTreeMap::new();
-    for one in cells {
-        let must_fail = one.cell.control == Some(Verdict::Invalid);
+    for result in cells {
+        let must_fail = result.cell.control == Some(Verdict::Invalid);
         groups
-            .entry((&one.cell.workload, must_fail, &one.cell.program))
+            .entry((&result.cell.workload, must_fail, &result.cell.program))
             .or_default()
-            .push(one);
+            .push(result);
     }
     let results = groups
         .into_iter()
         .map(|((workload, must_fail, program), cells)| {
             let is_complete = cells
                 .iter()
-                .all(|one| one.runs == one.cell.planned as usize);
-            let has_passed = cells.iter().any(|one| one.runs > one.unknown);
-            let behaves = match cells.iter().any(|one| one.invalid > 0) {
+                .all(|result| result.runs == result.cell.planned as usize);
+            let has_passed = cells.iter().any(|result| result.runs > result.unknown);
+            let behaves = match cells.iter().any(|result| result.invalid > 0) {
                 true => Some(must_fail),
                 false => is_complete.then_some(has_passed && !must_fail),
             };
@@ -207,21 +217,21 @@ fn controls_of(cells: &[CellResult]) -> Vec<ControlResult> {
 }
 
 impl CellResult {
-    fn of(records: &Records, number: usize) -> Self {
-        let (manifest, all) = (&records.manifest, records.of_cell(number));
+    fn from_records(records: &Records, number: usize) -> Self {
+        let (manifest, all) = (&records.manifest, records.cell_runs(number));
         let cell = manifest.cells[number].clone();
-        let with = |verdict| all.clone().filter(move |run| run.verdict == verdict);
+        let with_verdict = |verdict| all.clone().filter(move |run| run.verdict == verdict);
         let (runs, invalid, unknown) = (
             all.clone().count(),
-            with(Verdict::Invalid).count(),
-            with(Verdict::Unknown).count(),
+            with_verdict(Verdict::Invalid).count(),
+            with_verdict(Verdict::Unknown).count(),
         );
         let (mut not_done, mut done, mut in_gap) =
             (Vec::<[u32; 2]>::new(), all.clone().peekable(), false);
         for run in 0..cell.planned {
             match not_done.last_mut() {
                 _ if done.next_if(|done| done.number == run).is_some() => in_gap = false,
-                _ if !manifest.shard.has(number, run) => {}
+                _ if !manifest.shard.contains(number, run) => {}
                 Some([_, last]) if in_gap => *last = run + 1,
                 _ => {
                     not_done.push([run + 1; 2]);
@@ -229,8 +239,8 @@ impl CellResult {
                 }
             }
         }
-        let mut failures: Vec<Failure> = Vec::new();
-        for run in with(Verdict::Invalid).chain(with(Verdict::Unknown)) {
+        let mut failures: Vec<CellFailure> = Vec::new();
+        for run in with_verdict(Verdict::Invalid).chain(with_verdict(Verdict::Unknown)) {
             if failures.iter().all(|known| known.cause != run.cause) {
                 let RunRecord {
                     cause,
@@ -239,7 +249,7 @@ impl CellResult {
                     summary,
                     ..
                 } = run.clone();
-                failures.push(Failure {
+                failures.push(CellFailure {
                     cause,
                     after_seeds: run.number + 1,
                     seed,
@@ -248,13 +258,14 @@ impl CellResult {
                 });
             }
         }
-        // A shard fails only by what no other shard can make up for.
-        let of = if manifest.is_timed {
+        // Apply the rate to all planned runs, so that a shard fails only if the whole campaign must
+        // fail.
+        let total = if manifest.is_timed {
             runs
         } else {
             cell.planned as usize
         };
-        let allowed = (cell.max_failure_rate * of as f64 + 1e-9) as usize;
+        let allowed = (cell.max_failure_rate * total as f64 + 1e-9) as usize;
         let is_partial = runs == unknown || !manifest.is_timed && !not_done.is_empty();
         let verdict = match (invalid > allowed, invalid + unknown > allowed || is_partial) {
             (true, _) => Verdict::Invalid,
@@ -273,7 +284,7 @@ impl CellResult {
         }
     }
 
-    /// Its first failure, flaky runs, and what was not done.
+    /// Returns a one-line summary of the first failure, the flaky runs and the missing runs.
     #[must_use]
     pub fn note(&self) -> String {
         let first = self.failures.first();

@@ -1,4 +1,4 @@
-//! What a campaign is to run, and how its runs ended.
+//! The planned runs of a campaign and the records of completed runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,20 +8,20 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The plan of a campaign, as far as its results need it.
+/// The parts of a campaign's plan that are needed to interpret its results.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
     /// The campaign's name.
     pub name: String,
-    /// A hash of all that decides results: programs, options, seeds, limits.
+    /// A hash of everything that determines the results: programs, options, seeds and limits.
     pub plan_hash: String,
-    /// Whether time is the budget, so that runs may be left undone.
+    /// Whether the campaign has a time budget, in which case planned runs may be skipped.
     pub is_timed: bool,
-    /// Its cells, by number.
+    /// The cells. Run records refer to them by index.
     pub cells: Vec<Cell>,
-    /// The part that this directory is for; all of it after a merge.
+    /// The shard that this directory holds. After a merge, this is the whole campaign.
     pub shard: Shard,
-    /// The shards that came to their end.
+    /// The shards that have finished.
     pub ended: BTreeSet<Shard>,
 }
 
@@ -44,7 +44,7 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// The workload with its variant.
+    /// Returns the workload name followed by the variant, if any.
     #[must_use]
     pub fn label(&self) -> String {
         format!("{} {}", self.workload, self.variant)
@@ -53,7 +53,7 @@ impl Cell {
     }
 }
 
-/// One of several parts of a campaign, written `2/8`.
+/// One of several parts of a campaign, formatted as `2/8`. The index is 1-based.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Shard {
@@ -62,13 +62,14 @@ pub struct Shard {
 }
 
 impl Shard {
-    /// The only shard of a campaign on one machine.
+    /// The single shard, `1/1`, of an unsharded campaign.
     pub const WHOLE: Self = Self { index: 1, count: 1 };
-    const MOST: u32 = 100_000;
+    const MAX_COUNT: u32 = 100_000;
 
-    /// Whether a run is its own. Runs are dealt in turn, so that each shard gets some of each cell.
+    /// Returns whether run `number` of `cell` belongs to this shard. Runs are assigned round-robin,
+    /// so every cell is spread across the shards.
     #[must_use]
-    pub fn has(self, cell: usize, number: u32) -> bool {
+    pub fn contains(self, cell: usize, number: u32) -> bool {
         (cell + number as usize) % self.count as usize == self.index as usize - 1
     }
 }
@@ -81,7 +82,7 @@ impl FromStr for Shard {
             .split_once('/')
             .map(|(index, count)| (index.parse(), count.parse()))
         {
-            Some((Ok(index @ 1..), Ok(count @ ..=Self::MOST))) if index <= count => {
+            Some((Ok(index @ 1..), Ok(count @ ..=Self::MAX_COUNT))) if index <= count => {
                 Ok(Self { index, count })
             }
             _ => Err(format!(
@@ -112,7 +113,8 @@ impl From<Shard> for String {
 }
 
 impl Manifest {
-    /// The shards that have not ended, of the division that lacks the fewest.
+    /// Returns the shards that have not finished. If the finished shards have different counts,
+    /// uses the count with the fewest missing shards.
     #[must_use]
     pub fn missing_shards(&self) -> Vec<Shard> {
         if self.ended.contains(&self.shard) {
@@ -127,54 +129,57 @@ impl Manifest {
     }
 }
 
-/// How a run of a campaign ended. Of two records of one run the greater counts: the worse verdict.
+/// The result of one campaign run. Of two records for the same run, the greater one wins, which is
+/// the one with the worse verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RunRecord {
-    /// The number of its cell.
+    /// The index of the run's cell in the manifest.
     pub cell: usize,
-    /// Which run of the cell it is, from 0.
+    /// The 0-based number of the run within its cell.
     pub number: u32,
-    /// A hash of its program's name, its options and its seed; its directory is called so.
+    /// A hash of the program name, options and seed. It is also the name of the run's directory.
     pub id: String,
-    /// Its seed.
+    /// The seed of the run.
     pub seed: String,
-    /// The faults that were on.
+    /// The faults that were enabled.
     pub faults: Vec<String>,
-    /// Its verdict.
+    /// The verdict of the run.
     pub verdict: Verdict,
-    /// Whether it was invalid, and not invalid when it was run again.
+    /// Whether the run failed but did not fail again when it was retried.
     pub flaky: bool,
-    /// The anomaly or the check by which it is not valid.
+    /// The ID of the anomaly, or the name of the check, that kept the run from passing.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,
-    /// The same in a sentence.
+    /// A one-sentence description of the cause.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub summary: String,
-    /// The hash of its journal, if it repeats exactly.
+    /// The hash of the journal, if the run is deterministic.
     pub journal_hash: String,
-    /// How long it took.
+    /// The wall-clock duration of the run.
     pub wall_ms: u64,
 }
 
-/// All that is known of a campaign.
+/// A campaign's manifest together with the records of its completed runs.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Records {
-    /// Its plan.
+    /// The campaign's plan.
     pub manifest: Manifest,
-    /// By cell and number.
+    /// The run records, by cell index and run number.
     pub runs: BTreeMap<(usize, u32), RunRecord>,
 }
 
 impl Records {
-    /// Adds a run, unless the plan has none such or a greater record of it is there.
-    pub fn add(&mut self, record: RunRecord) {
+    /// Inserts a record. Ignores it if its ID is invalid, the run was not planned, or a greater
+    /// record for the run exists.
+    pub fn insert(&mut self, record: RunRecord) {
         let (cell, key) = (
             self.manifest.cells.get(record.cell),
             (record.cell, record.number),
         );
-        // The id names a directory, and records may come from elsewhere.
-        let is_id = !record.id.is_empty() && record.id.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if is_id
+        // The ID is used as a directory name, and records from other machines are untrusted.
+        let is_valid_id =
+            !record.id.is_empty() && record.id.bytes().all(|byte| byte.is_ascii_hexdigit());
+        if is_valid_id
             && cell.is_some_and(|cell| record.number < cell.planned)
             && self.runs.get(&key) < Some(&record)
         {
@@ -182,8 +187,8 @@ impl Records {
         }
     }
 
-    /// The union with other records, or none if these are of another plan. Associative,
-    /// commutative and idempotent; takes `O(n log n)` for the n others.
+    /// Returns the union with `other`, or `None` if the two have different plans. Merging is
+    /// associative, commutative and idempotent. It takes `O(n log n)` time for n records.
     #[must_use]
     pub fn merge(mut self, other: Self) -> Option<Self> {
         if self.manifest.plan_hash != other.manifest.plan_hash {
@@ -191,19 +196,22 @@ impl Records {
         }
         self.manifest.shard = Shard::WHOLE;
         self.manifest.ended.extend(other.manifest.ended);
-        other.runs.into_values().for_each(|record| self.add(record));
+        other
+            .runs
+            .into_values()
+            .for_each(|record| self.insert(record));
         Some(self)
     }
 
-    /// The runs of a cell, by number.
-    pub fn of_cell(&self, cell: usize) -> impl Iterator<Item = &RunRecord> + Clone {
+    /// Returns the records of one cell, ordered by run number.
+    pub fn cell_runs(&self, cell: usize) -> impl Iterator<Item = &RunRecord> + Clone {
         self.runs
             .range((cell, 0)..(cell + 1, 0))
             .map(|(_, record)| record)
     }
 
-    /// The runs that count, each with its cell.
-    pub fn counted(&self) -> impl Iterator<Item = (&Cell, &RunRecord)> {
+    /// Returns all runs except self-checks, each with its cell.
+    pub fn non_control_runs(&self) -> impl Iterator<Item = (&Cell, &RunRecord)> {
         let all = self
             .runs
             .values()

@@ -1,12 +1,14 @@
-//! Verdicts of campaigns, the laws of merging, and files that were cut off.
+//! Tests for campaign verdicts, merge laws and truncated record files.
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
 use proptest::prelude::*;
 
 use super::*;
 
-/// A program, a control that must fail and one that must pass; a letter is the verdict of a run.
-pub(crate) fn records(verdicts: [&str; 3]) -> Records {
+/// Builds records for three cells: a program under test, a known-bad control and a known-good
+/// control. Each character is a run: `v` for valid, `u` for unknown, `i` for invalid and `-` for
+/// missing.
+pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
     let cell = |(program, control): (&str, _)| Cell {
         program: program.to_owned(),
         workload: "echo".to_owned(),
@@ -39,7 +41,7 @@ pub(crate) fn records(verdicts: [&str; 3]) -> Records {
                 continue;
             };
             let (id, cause) = (format!("{cell}{number}"), "lost-add".to_owned());
-            records.add(RunRecord {
+            records.insert(RunRecord {
                 cell,
                 number,
                 id,
@@ -53,11 +55,11 @@ pub(crate) fn records(verdicts: [&str; 3]) -> Records {
 }
 
 fn verdict(records: &Records) -> Verdict {
-    CampaignDocument::of(records).verdict
+    CampaignDocument::from_records(records).verdict
 }
 
 #[test]
-fn controls_do_not_count_but_can_void() {
+fn misbehaving_control_makes_verdict_unknown() {
     for (runs, expected) in [
         (["vvvv", "vviv", "vvvv"], Valid),
         (["vivv", "iiii", "vvvv"], Invalid),
@@ -68,12 +70,12 @@ fn controls_do_not_count_but_can_void() {
         (["vivv", "iiii", "vivv"], Unknown),
         (["vvvv", "iiii", "uuuu"], Unknown),
     ] {
-        assert_eq!(verdict(&records(runs)), expected, "{runs:?}");
+        assert_eq!(verdict(&sample_records(runs)), expected, "{runs:?}");
     }
 }
 
 #[test]
-fn thresholds_and_time_budgets() {
+fn verdict_respects_failure_rate_and_time_budget() {
     for (runs, is_timed, expected) in [
         ("vivv", false, Valid),
         ("viiv", false, Invalid),
@@ -82,22 +84,25 @@ fn thresholds_and_time_budgets() {
         ("vi--", true, Invalid),
         ("----", true, Unknown),
     ] {
-        let mut all = records([runs, "iiii", "vvvv"]);
+        let mut all = sample_records([runs, "iiii", "vvvv"]);
         (
             all.manifest.cells[0].max_failure_rate,
             all.manifest.is_timed,
         ) = (0.25, is_timed);
         assert_eq!(verdict(&all), expected, "{runs}");
     }
-    let note = CampaignDocument::of(&records(["-i--", "", ""])).cells[0].note();
+    let note = CampaignDocument::from_records(&sample_records(["-i--", "", ""])).cells[0].note();
     assert_eq!(note, "lost-add, first on run 2; missing runs: 1, 3 to 4");
 }
 
 #[test]
-fn a_file_that_is_cut_off_anywhere_keeps_its_whole_records() {
-    let place = tempfile::tempdir().expect("a directory");
-    let (dir, file) = (CampaignDir(place.path()), place.path().join(RECORDS));
-    dir.write(&records(["vi", "", ""])).expect("written");
+fn truncated_file_keeps_complete_records() {
+    let temp_dir = tempfile::tempdir().expect("create a temporary directory");
+    let (dir, file) = (
+        CampaignDir(temp_dir.path()),
+        temp_dir.path().join(RECORDS_FILE),
+    );
+    dir.write(&sample_records(["vi", "", ""])).expect("written");
     let whole = std::fs::read_to_string(&file).expect("read");
     for end in 0..=whole.len() {
         std::fs::write(&file, &whole[..end]).expect("written");
@@ -112,7 +117,7 @@ proptest! {
     #[test]
     fn merging_is_associative_commutative_and_idempotent(runs in prop::array::uniform3("[vui-]{4}")) {
         let [a, b, c] = [0, 1, 2].map(|at| {
-            let mut part = records([&runs[at], "", ""]);
+            let mut part = sample_records([&runs[at], "", ""]);
             part.manifest.ended = [format!("{}/3", at + 1).parse().expect("a shard")].into();
             part
         });

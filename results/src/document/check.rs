@@ -32,17 +32,17 @@ pub struct CheckDocument {
     /// The violations found, one for each object that failed the check.
     pub violations: Vec<Violation>,
     /// The objects for which the checker reached no verdict.
-    pub undecided: Vec<Undecided>,
+    pub undecided: Vec<UndecidedObject>,
     /// The results for each consistency level. Present if a weaker level was requested or the
     /// history is not linearizable.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub levels: Vec<LevelRow>,
+    pub levels: Vec<LevelVerdict>,
     /// The consistency levels that hold and are not implied by another level that holds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strongest: Vec<String>,
     /// Statistics on stale reads, if they were measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub staleness: Option<StalenessFigures>,
+    pub staleness: Option<StalenessStats>,
     /// The error that stopped the history from being read to the end, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broken_off: Option<String>,
@@ -53,7 +53,7 @@ pub struct CheckDocument {
 }
 
 impl CheckDocument {
-    /// The value of `schema`.
+    /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/check/1";
 }
 
@@ -71,12 +71,12 @@ pub struct Violation {
     /// A step-by-step explanation of why the operations violate the model.
     pub steps: Vec<String>,
     /// The operations that form the counterexample, in order of invocation.
-    pub ops: Vec<CheckedOp>,
+    pub ops: Vec<WitnessOp>,
 }
 
 /// An operation in a counterexample.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct CheckedOp {
+pub struct WitnessOp {
     /// The 1-based line of the invocation in the history file. Reports call the operation `op N`
     /// with this number.
     pub line: u32,
@@ -96,7 +96,7 @@ pub struct CheckedOp {
 
 /// An object for which the checker reached no verdict.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Undecided {
+pub struct UndecidedObject {
     /// The key of the object as JSON, if the history has several objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
@@ -122,7 +122,7 @@ pub struct Undecided {
 
 /// The result for one consistency level.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct LevelRow {
+pub struct LevelVerdict {
     /// The name of the consistency level.
     pub level: String,
     /// Whether the level holds: `valid`, `invalid` or `unknown`.
@@ -136,7 +136,7 @@ pub struct LevelRow {
 
 /// Statistics on stale reads.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct StalenessFigures {
+pub struct StalenessStats {
     /// The number of completed reads.
     pub reads: u64,
     /// The number of reads that returned the latest acknowledged write or a concurrent one, as

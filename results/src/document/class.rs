@@ -28,66 +28,70 @@ pub struct Submission {
     pub grade: GradeDocument,
 }
 
-/// A cause of lost points, and the submissions that have it.
+/// A failure cause and the submissions that lost points to it.
 #[derive(Debug)]
-pub struct SharedMistake<'a> {
-    /// The first item that failed by it.
+pub struct FailureGroup<'a> {
+    /// The first item that failed with this cause.
     pub example: &'a ItemResult,
-    /// The names of the submissions.
+    /// The names of the affected submissions.
     pub names: Vec<&'a str>,
 }
 
 impl ClassDocument {
-    /// The name of the format.
+    /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/class/1";
 
-    /// All submissions together.
+    /// Returns the combined verdict of all submissions.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
-        Verdict::merge(self.submissions.iter().map(|one| one.grade.verdict))
+        Verdict::merge(
+            self.submissions
+                .iter()
+                .map(|submission| submission.grade.verdict),
+        )
     }
 
-    /// The ids of the items.
+    /// Returns the IDs of the suite's top-level items.
     pub fn item_ids(&self) -> impl Iterator<Item = &str> {
         let items = self
             .submissions
             .iter()
             .take(1)
-            .flat_map(|one| &one.grade.items);
+            .flat_map(|submission| &submission.grade.items);
         items.map(|item| item.id.as_str())
     }
 
-    /// The result in a sentence.
+    /// Returns a summary with the number of passing submissions and the median score.
     #[must_use]
     pub fn summary(&self) -> String {
         let mut points: Vec<u32> = self
             .submissions
             .iter()
-            .map(|one| one.grade.points)
+            .map(|submission| submission.grade.points)
             .collect();
         points.sort_unstable();
         let passed = self
             .submissions
             .iter()
-            .filter(|one| one.grade.verdict == Verdict::Valid)
+            .filter(|submission| submission.grade.verdict == Verdict::Valid)
             .count();
         let (all, median) = (points.len(), points.get(points.len() / 2).unwrap_or(&0));
         format!("{passed} of {all} submissions passed every item. Median score: {median}.")
     }
 
-    /// All causes, the most common first.
+    /// Groups the submissions by failure cause, most common cause first.
     #[must_use]
-    pub fn mistakes(&self) -> Vec<SharedMistake<'_>> {
-        let mut by_cause: BTreeMap<&str, SharedMistake<'_>> = BTreeMap::new();
+    pub fn failure_groups(&self) -> Vec<FailureGroup<'_>> {
+        let mut by_cause: BTreeMap<&str, FailureGroup<'_>> = BTreeMap::new();
         for Submission { name, grade } in &self.submissions {
             let items = grade.items.iter().flat_map(ItemResult::leaves);
             for example in items.filter(|item| item.verdict != Verdict::Valid) {
-                let fresh = SharedMistake {
+                let fresh = FailureGroup {
                     example,
                     names: Vec::new(),
                 };
                 let names = &mut by_cause
-                    .entry(example.kind_of_failure())
+                    .entry(example.failure_kind())
                     .or_insert(fresh)
                     .names;
                 if names.last() != Some(&name.as_str()) {
@@ -95,14 +99,15 @@ impl ClassDocument {
                 }
             }
         }
-        let mut all: Vec<SharedMistake<'_>> = by_cause.into_values().collect();
-        all.sort_by_key(|mistake| std::cmp::Reverse(mistake.names.len()));
+        let mut all: Vec<FailureGroup<'_>> = by_cause.into_values().collect();
+        all.sort_by_key(|group| std::cmp::Reverse(group.names.len()));
         all
     }
 }
 
 impl Submission {
-    /// Its first failure: item, seed and cause, or why nothing was run.
+    /// Describes the first failure, or the reason why the program did not start. Returns an empty
+    /// string if every item passed.
     #[must_use]
     pub fn first_failure(&self) -> String {
         if let Some(start) = &self.grade.start {

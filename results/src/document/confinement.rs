@@ -1,4 +1,4 @@
-//! How far programs were shut off from each other and from the machine.
+//! The degree to which the sandbox isolated programs from each other and from the host.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The sandbox that the programs ran in. Documents from earlier versions omit these fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub struct Confinement {
+pub struct SandboxInfo {
     /// The degree of isolation that the sandbox provided.
     pub sandbox: SandboxLevel,
     /// The resources that programs could still access, as named in `docs/concepts/sandbox.md`.
@@ -28,7 +28,7 @@ pub enum SandboxLevel {
     None,
 }
 
-impl fmt::Display for Confinement {
+impl fmt::Display for SandboxInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.sandbox {
             SandboxLevel::Full => "full",

@@ -1,4 +1,4 @@
-//! `splitbrain/environment/1`: the environment of a run, which explains a replay that differs.
+//! `splitbrain/environment/1`: the environment of a run, recorded to explain why a replay diverges.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,13 @@ pub struct EnvironmentDocument {
     /// The name and version of this format.
     pub schema: String,
     /// The Splitbrain build that performed the run.
-    pub harness: Harness,
+    pub harness: BuildInfo,
     /// The clock that the nodes used: `real`, or the name and version of the virtual clock.
     pub time: String,
     /// The kernel name and release.
     pub kernel: String,
     /// The CPU of the machine.
-    pub processor: Processor,
+    pub processor: CpuInfo,
     /// The number of CPUs visible to the programs.
     pub visible_cpus: u32,
     /// The privileges of the process: its user, capabilities, seccomp filters and container.
@@ -40,7 +40,7 @@ pub struct EnvironmentDocument {
 
 /// A build of Splitbrain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Harness {
+pub struct BuildInfo {
     /// The version number.
     pub version: String,
     /// The hash of the executable, or an empty string if it could not be read.
@@ -49,7 +49,7 @@ pub struct Harness {
 
 /// The CPU of a machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Processor {
+pub struct CpuInfo {
     /// The model name reported by the kernel.
     pub model: String,
     /// The CPU features that libraries use to select code paths.
@@ -82,7 +82,7 @@ pub enum FileRole {
 }
 
 impl FileRole {
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Program => "program",
             Self::Interpreter => "interpreter",
@@ -92,32 +92,33 @@ impl FileRole {
 }
 
 impl EnvironmentDocument {
-    /// The name of the format.
+    /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/environment/1";
 
-    /// Returns whether the content of the program, or of a file among its arguments, differs.
+    /// Returns whether the contents of the program, or of a file argument, differ in `now`.
+    /// Interpreters are ignored.
     #[must_use]
-    pub fn has_other_program(&self, now: &Self) -> bool {
-        let [was, is] = [self, now].map(|environment| {
+    pub fn has_program_changed(&self, now: &Self) -> bool {
+        let [old, new] = [self, now].map(|environment| {
             let files = environment.program.iter();
             files
                 .filter(|file| file.role != FileRole::Interpreter)
                 .map(|file| &file.hash)
         });
-        was.ne(is)
+        old.ne(new)
     }
 
-    /// The differences to the current environment, one sentence without a full stop each. The
-    /// likeliest causes of another outcome come first.
+    /// Describes each difference from the environment `now`, as a sentence without a final period.
+    /// The changes most likely to affect the outcome come first.
     #[must_use]
-    pub fn changes_to(&self, now: &Self) -> Vec<String> {
+    pub fn diff(&self, now: &Self) -> Vec<String> {
         let mut changes = file_changes(&self.program, &now.program);
         changes.extend(variable_changes(&self.variables, &now.variables));
         if self.harness != now.harness {
-            changes.push(changed(
+            changes.push(describe_change(
                 "Splitbrain",
-                &self.harness.shown(),
-                &now.harness.shown(),
+                &self.harness.describe(),
+                &now.harness.describe(),
             ));
         }
         let facts = [
@@ -125,78 +126,78 @@ impl EnvironmentDocument {
             ("the kernel", &self.kernel, &now.kernel),
             ("the CPU", &self.processor.model, &now.processor.model),
         ];
-        for (what, was, is) in facts {
-            if was != is {
-                changes.push(changed(what, was, is));
+        for (subject, old, new) in facts {
+            if old != new {
+                changes.push(describe_change(subject, old, new));
             }
         }
-        let (was, is) = (&self.processor.features, &now.processor.features);
-        changes.extend(set_changes("the CPU now supports", is, was));
-        changes.extend(set_changes("the CPU no longer supports", was, is));
+        let (old, new) = (&self.processor.features, &now.processor.features);
+        changes.extend(describe_difference("the CPU now supports", new, old));
+        changes.extend(describe_difference("the CPU no longer supports", old, new));
         if self.visible_cpus != now.visible_cpus {
-            let (was, is) = (self.visible_cpus, now.visible_cpus);
-            let what = "the number of visible CPUs";
-            changes.push(changed(what, &was.to_string(), &is.to_string()));
+            let (old, new) = (self.visible_cpus, now.visible_cpus);
+            let subject = "the number of visible CPUs";
+            changes.push(describe_change(subject, &old.to_string(), &new.to_string()));
         }
         if self.rights != now.rights {
-            let (was, is) = (self.rights.join(", "), now.rights.join(", "));
-            changes.push(changed("the process privileges", &was, &is));
+            let (old, new) = (self.rights.join(", "), now.rights.join(", "));
+            changes.push(describe_change("the process privileges", &old, &new));
         }
         changes
     }
 }
 
-impl Harness {
-    fn shown(&self) -> String {
-        format!("{} ({})", self.version, short(&self.hash))
+impl BuildInfo {
+    fn describe(&self) -> String {
+        format!("{} ({})", self.version, short_hash(&self.hash))
     }
 }
 
 impl ProgramFile {
-    fn shown(&self) -> String {
+    fn describe(&self) -> String {
         match self.hash.as_str() {
             "" => "unreadable".to_owned(),
-            hash => format!("{} ({} bytes)", short(hash), self.bytes),
+            hash => format!("{} ({} bytes)", short_hash(hash), self.bytes),
         }
     }
 }
 
-fn changed(what: &str, was: &str, is: &str) -> String {
-    format!("{what} changed from {was} to {is}")
+fn describe_change(subject: &str, old: &str, new: &str) -> String {
+    format!("{subject} changed from {old} to {new}")
 }
 
-/// The first 12 digits of a hash.
-fn short(hash: &str) -> &str {
+/// Returns the first 12 hex digits of a hash, or `unknown` if it is shorter.
+fn short_hash(hash: &str) -> &str {
     let digits = hash.strip_prefix("blake3:").unwrap_or(hash);
     digits.get(..12).unwrap_or("unknown")
 }
 
 /// Compares files by role, in order.
-fn file_changes(was: &[ProgramFile], is: &[ProgramFile]) -> Vec<String> {
+fn file_changes(old: &[ProgramFile], new: &[ProgramFile]) -> Vec<String> {
     let mut changes = Vec::new();
     for role in [FileRole::Program, FileRole::Interpreter, FileRole::Argument] {
-        let word = role.word();
-        let of = |files: &[ProgramFile]| -> Vec<ProgramFile> {
+        let role_name = role.as_str();
+        let with_role = |files: &[ProgramFile]| -> Vec<ProgramFile> {
             files.iter().filter(|f| f.role == role).cloned().collect()
         };
-        let (was, is) = (of(was), of(is));
-        for i in 0..was.len().max(is.len()) {
-            changes.extend(match (was.get(i), is.get(i)) {
+        let (old, new) = (with_role(old), with_role(new));
+        for i in 0..old.len().max(new.len()) {
+            changes.extend(match (old.get(i), new.get(i)) {
                 (Some(a), Some(b)) if a.hash != b.hash && a.path == b.path => Some(format!(
-                    "the {word} changed: {} was {} and is now {}",
+                    "the {role_name} changed: {} was {} and is now {}",
                     a.path,
-                    a.shown(),
-                    b.shown()
+                    a.describe(),
+                    b.describe()
                 )),
                 (Some(a), Some(b)) if a.hash != b.hash => Some(format!(
-                    "the {word} changed from {} {} to {} {}",
+                    "the {role_name} changed from {} {} to {} {}",
                     a.path,
-                    a.shown(),
+                    a.describe(),
                     b.path,
-                    b.shown()
+                    b.describe()
                 )),
-                (Some(a), None) => Some(format!("the {word} {} is no longer used", a.path)),
-                (None, Some(b)) => Some(format!("the {word} {} was added", b.path)),
+                (Some(a), None) => Some(format!("the {role_name} {} is no longer used", a.path)),
+                (None, Some(b)) => Some(format!("the {role_name} {} was added", b.path)),
                 _ => None,
             });
         }
@@ -204,12 +205,12 @@ fn file_changes(was: &[ProgramFile], is: &[ProgramFile]) -> Vec<String> {
     changes
 }
 
-fn variable_changes(was: &BTreeMap<String, String>, is: &BTreeMap<String, String>) -> Vec<String> {
-    let mut names: Vec<&String> = was.keys().chain(is.keys()).collect();
+fn variable_changes(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>) -> Vec<String> {
+    let mut names: Vec<&String> = old.keys().chain(new.keys()).collect();
     names.sort();
     names.dedup();
-    let change = |name: &String| match (was.get(name), is.get(name)) {
-        (Some(a), Some(b)) if a != b => Some(changed(
+    let change = |name: &String| match (old.get(name), new.get(name)) {
+        (Some(a), Some(b)) if a != b => Some(describe_change(
             &format!("the variable {name}"),
             &format!("`{a}`"),
             &format!("`{b}`"),
@@ -221,14 +222,15 @@ fn variable_changes(was: &BTreeMap<String, String>, is: &BTreeMap<String, String
     names.into_iter().filter_map(change).collect()
 }
 
-/// Reports the elements of `these` that `those` lacks.
-fn set_changes(what: &str, these: &[String], those: &[String]) -> Option<String> {
-    let more: Vec<&str> = these
+/// Lists the elements of `left` that are not in `right`, after `prefix`. Returns `None` if there
+/// are none.
+fn describe_difference(prefix: &str, left: &[String], right: &[String]) -> Option<String> {
+    let more: Vec<&str> = left
         .iter()
-        .filter(|f| !those.contains(f))
+        .filter(|f| !right.contains(f))
         .map(String::as_str)
         .collect();
-    (!more.is_empty()).then(|| format!("{what} {}", more.join(" ")))
+    (!more.is_empty()).then(|| format!("{prefix} {}", more.join(" ")))
 }
 
 #[cfg(test)]
@@ -237,21 +239,21 @@ mod tests {
     use crate::document::sample;
 
     #[test]
-    fn nothing_changed() {
+    fn identical_environments_have_empty_diff() {
         assert_eq!(
-            sample::environment().changes_to(&sample::environment()),
+            sample::environment().diff(&sample::environment()),
             Vec::<String>::new()
         );
     }
 
     #[test]
-    fn every_change_is_told() {
+    fn diff_reports_every_change() {
         let then = sample::environment();
         let mut now = then.clone();
         now.harness.version = "0.2.0".to_owned();
         now.time = "real".to_owned();
         now.kernel = "Linux 7.0.1".to_owned();
-        now.processor = Processor {
+        now.processor = CpuInfo {
             model: "Another One".to_owned(),
             features: vec!["avx2".to_owned(), "avx512f".to_owned()],
         };
@@ -263,6 +265,6 @@ mod tests {
         now.program[1].hash = String::new();
         now.program.pop();
         now.variables = [("LANG".to_owned(), "de_DE.UTF-8".to_owned())].into();
-        insta::assert_snapshot!(then.changes_to(&now).join("\n"));
+        insta::assert_snapshot!(then.diff(&now).join("\n"));
     }
 }

@@ -1,4 +1,4 @@
-//! Operations and messages quoted from history and journal, so that reports are self-contained.
+//! Excerpts from the history and the journal that make a report self-contained.
 
 use checker::EventKind;
 use schemars::JsonSchema;
@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 pub struct Evidence {
     /// The operations, in order of invocation.
     #[serde(default)]
-    pub ops: Vec<QuotedOp>,
+    pub ops: Vec<EvidenceOp>,
     /// The messages, sorted by id.
     #[serde(default)]
-    pub messages: Vec<QuotedMessage>,
+    pub messages: Vec<EvidenceMessage>,
     /// A node's stderr output at the time of the first anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stderr: Option<StderrExcerpt>,
@@ -30,28 +30,28 @@ pub struct StderrExcerpt {
 }
 
 impl Evidence {
-    /// Whether there is nothing to quote.
+    /// Returns whether there are no operations and no messages.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty() && self.messages.is_empty()
     }
 
-    /// The operation whose invocation has this index.
+    /// Returns the operation whose invocation has the given history index.
     #[must_use]
-    pub fn op(&self, index: u64) -> Option<&QuotedOp> {
+    pub fn op(&self, index: u64) -> Option<&EvidenceOp> {
         self.ops.iter().find(|op| op.index == index)
     }
 
-    /// The message with this id.
+    /// Returns the message with the given ID.
     #[must_use]
-    pub fn message(&self, id: u64) -> Option<&QuotedMessage> {
+    pub fn message(&self, id: u64) -> Option<&EvidenceMessage> {
         self.messages.iter().find(|message| message.id == id)
     }
 }
 
 /// An operation from the history. Values are JSON strings and may be truncated.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct QuotedOp {
+pub struct EvidenceOp {
     /// The 0-based index of the invocation in the history. Reports call the operation `op N`, where
     /// N is this index plus 1.
     pub index: u64,
@@ -77,12 +77,12 @@ pub struct QuotedOp {
     pub is_final: bool,
     /// The completion of the operation, if one was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub end: Option<QuotedEnd>,
+    pub end: Option<EvidenceCompletion>,
 }
 
 /// The completion of an operation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct QuotedEnd {
+pub struct EvidenceCompletion {
     /// The time of the completion, in nanoseconds since the start of the run.
     pub time: u64,
     /// The outcome: `ok`, `fail` or `info` (indeterminate).
@@ -100,7 +100,7 @@ pub struct QuotedEnd {
 
 /// A message from the journal.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct QuotedMessage {
+pub struct EvidenceMessage {
     /// The id of the message, unique within the run.
     pub id: u64,
     /// The sender.
@@ -110,12 +110,12 @@ pub struct QuotedMessage {
     /// The body as sent, possibly truncated.
     pub body: String,
     /// The journal events for this message, in order.
-    pub steps: Vec<QuotedStep>,
+    pub steps: Vec<EvidenceEvent>,
 }
 
 /// A journal event for a message.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct QuotedStep {
+pub struct EvidenceEvent {
     /// The time of the event, in nanoseconds since the start of the run.
     pub time: u64,
     /// The type of event: `send`, `deliver` or `drop`.

@@ -30,7 +30,7 @@ pub struct GradeDocument {
     pub replay: String,
     /// The sandbox that the programs ran in.
     #[serde(flatten)]
-    pub confinement: super::Confinement,
+    pub confinement: super::SandboxInfo,
     /// Whether grading was interrupted by Ctrl-C or SIGTERM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
@@ -43,10 +43,10 @@ pub struct GradeDocument {
 }
 
 impl GradeDocument {
-    /// The name of the format.
+    /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/grade/1";
 
-    /// The grade made of these items: points added, verdicts merged.
+    /// Creates a grade by summing the points and merging the verdicts of `items`.
     #[must_use]
     pub fn new(suite: &str, title: &str, bin: &[String], items: Vec<ItemResult>) -> Self {
         Self {
@@ -58,7 +58,7 @@ impl GradeDocument {
             max_points: items.iter().map(|item| item.max_points).sum(),
             verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
             replay: String::new(),
-            confinement: super::Confinement::default(),
+            confinement: super::SandboxInfo::default(),
             interrupted: false,
             start: None,
             items,
@@ -112,7 +112,7 @@ pub struct ItemResult {
 }
 
 impl ItemResult {
-    /// An item with all of its points if it is valid, otherwise with none.
+    /// Creates a result that earns `max_points` if `verdict` is valid, and no points otherwise.
     #[must_use]
     pub fn new(id: &str, title: &str, verdict: Verdict, max_points: u32) -> Self {
         Self {
@@ -138,7 +138,7 @@ impl ItemResult {
         }
     }
 
-    /// Itself, or all items below it if it is a suite.
+    /// Returns the leaf items of a nested suite, or just this item if it has no children.
     #[must_use]
     pub fn leaves(&self) -> Vec<&Self> {
         match self.items.is_empty() {
@@ -147,16 +147,17 @@ impl ItemResult {
         }
     }
 
-    /// Its first run that is not valid, unless the item holds.
+    /// Returns the first run that did not pass, or `None` if the item as a whole passed.
     #[must_use]
     pub fn failed_run(&self) -> Option<&VerdictDocument> {
         let failed = self.runs.iter().find(|run| run.verdict != Verdict::Valid);
         failed.filter(|_| self.verdict != Verdict::Valid)
     }
 
-    /// By what it failed, without anything that is particular to one program.
+    /// Returns a label for the cause of the failure. It omits program-specific details, so it can
+    /// group the failures of different submissions.
     #[must_use]
-    pub fn kind_of_failure(&self) -> &str {
+    pub fn failure_kind(&self) -> &str {
         match self.failed_run() {
             Some(run) => run.cause(),
             None if self.cause.is_empty() || !self.mismatches.is_empty() => &self.id,

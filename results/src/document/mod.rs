@@ -14,17 +14,19 @@ mod stats;
 mod suite_check;
 mod verdict;
 
-pub use check::{CheckDocument, CheckedOp};
+pub use check::{CheckDocument, WitnessOp};
 pub use checker::run::{LatencyMs, MessageCounts, OpCounts};
-pub use class::{ClassDocument, SharedMistake, Submission};
-pub use confinement::{Confinement, SandboxLevel};
-pub use environment::{EnvironmentDocument, FileRole, Harness, Processor, ProgramFile};
-pub use evidence::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep, StderrExcerpt};
+pub use class::{ClassDocument, FailureGroup, Submission};
+pub use confinement::{SandboxInfo, SandboxLevel};
+pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
+pub use evidence::{
+    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, StderrExcerpt,
+};
 pub use grade::{GradeDocument, ItemResult, Mismatch};
-pub use several::TestsDocument;
+pub use several::MultiRunDocument;
 pub use stats::{LinkCounts, Stats};
-pub use suite_check::{CheckedItem, CheckedVariant, SuiteCheckDocument, VariantOutcome};
-pub use verdict::{Level, NodeExit, NodeReport, TimeMode, VerdictDocument};
+pub use suite_check::{ItemCoverage, SuiteCheckDocument, VariantOutcome, VariantResult};
+pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]
 pub(crate) mod sample;

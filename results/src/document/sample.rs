@@ -1,4 +1,4 @@
-//! Documents for tests: a counter that lost an add, and a grade with it.
+//! Test fixtures: the documents of a counter run that lost an add, and related examples.
 
 use checker::run::{Anomaly, CheckResult};
 use checker::{EventKind, Verdict};
@@ -6,8 +6,8 @@ use serde_json::json;
 
 use super::*;
 
-/// A run that found a lost add.
-pub(crate) fn invalid() -> VerdictDocument {
+/// Returns the verdict of a run that found a lost add.
+pub(crate) fn invalid_verdict() -> VerdictDocument {
     let anomaly = Anomaly {
         ops: vec![12, 40],
         messages: vec![113, 114, 240, 241],
@@ -21,8 +21,8 @@ pub(crate) fn invalid() -> VerdictDocument {
     let checks = vec![
         CheckResult::valid("protocol", "All messages were well formed."),
         CheckResult::from_anomalies("counter", vec![anomaly], "")
-            .with_figure("acknowledged", 17)
-            .with_figure("final_reads", json!([14, 17, 17])),
+            .with_stat("acknowledged", 17)
+            .with_stat("final_reads", json!([14, 17, 17])),
         CheckResult::valid("crash", "No crashes."),
         CheckResult::unknown("limits", "Too few operations to check."),
     ];
@@ -34,7 +34,7 @@ pub(crate) fn invalid() -> VerdictDocument {
         bin: vec!["./node.py".to_owned()],
         seed: "0x2a".to_owned(),
         time_mode: TimeMode::Real,
-        level: Level::Real,
+        level: DeterminismLevel::Real,
         confinement: Default::default(),
         level_why: vec!["requested with --time real".to_owned()],
         remarks: Vec::new(),
@@ -53,8 +53,8 @@ pub(crate) fn invalid() -> VerdictDocument {
     }
 }
 
-/// A run in which everything passed.
-pub(crate) fn valid() -> VerdictDocument {
+/// Returns the verdict of a run in which every check passed.
+pub(crate) fn valid_verdict() -> VerdictDocument {
     let checks = vec![
         CheckResult::valid("protocol", "All messages were well formed."),
         CheckResult::valid("counter", "Every final read returned the sum of all adds."),
@@ -70,21 +70,25 @@ pub(crate) fn valid() -> VerdictDocument {
         checks,
         nodes,
         evidence: Evidence::default(),
-        ..invalid()
+        ..invalid_verdict()
     }
 }
 
-/// A cluster of a server and a client, with a truncated download.
-pub(crate) fn cluster() -> VerdictDocument {
-    let wrong = "client/large.txt: found 65536 bytes, expected the 340000 bytes of \
+/// Returns the verdict of a client-server cluster run with a truncated download.
+pub(crate) fn cluster_verdict() -> VerdictDocument {
+    let description = "client/large.txt: found 65536 bytes, expected the 340000 bytes of \
                  server/files/large.txt: the last 274464 are missing.";
-    let anomaly = Anomaly::new("wrong-file", wrong);
+    let anomaly = Anomaly::new("wrong-file", description);
     let checks = vec![
         CheckResult::valid("start", "All programs were ready."),
         CheckResult::valid("crash", "No program ended too early."),
-        CheckResult::invalid("the large file was downloaded whole", wrong, vec![anomaly])
-            .with_figure("points", 0)
-            .with_figure("max_points", 5),
+        CheckResult::invalid(
+            "the large file was downloaded whole",
+            description,
+            vec![anomaly],
+        )
+        .with_stat("points", 0)
+        .with_stat("max_points", 5),
     ];
     let node = |id: &str, exit| NodeReport {
         id: id.to_owned(),
@@ -93,7 +97,7 @@ pub(crate) fn cluster() -> VerdictDocument {
         stderr: format!("nodes/{id}.stderr.log"),
         ..NodeReport::default()
     };
-    let ended = NodeExit {
+    let clean_exit = NodeExit {
         code: Some(0),
         signal: None,
     };
@@ -119,10 +123,10 @@ pub(crate) fn cluster() -> VerdictDocument {
             wall_s: 0.7,
             ..Stats::default()
         },
-        nodes: vec![node("server", None), node("client", Some(ended))],
+        nodes: vec![node("server", None), node("client", Some(clean_exit))],
         evidence: Evidence::default(),
         run_dir: "runs/static-files/20261121T031745-0x2a".to_owned(),
-        ..invalid()
+        ..invalid_verdict()
     }
 }
 
@@ -190,7 +194,7 @@ fn nodes() -> Vec<NodeReport> {
 }
 
 fn evidence() -> Evidence {
-    let add = QuotedOp {
+    let add = EvidenceOp {
         index: 12,
         time: 1_250_000_000,
         process: 2,
@@ -200,7 +204,7 @@ fn evidence() -> Evidence {
         value: "3".to_owned(),
         message: Some(113),
         is_final: false,
-        end: Some(QuotedEnd {
+        end: Some(EvidenceCompletion {
             time: 1_252_500_000,
             kind: EventKind::Ok,
             value: "3".to_owned(),
@@ -208,7 +212,7 @@ fn evidence() -> Evidence {
             error: None,
         }),
     };
-    let read = QuotedOp {
+    let read = EvidenceOp {
         index: 40,
         time: 20_250_000_000,
         process: 0,
@@ -217,7 +221,7 @@ fn evidence() -> Evidence {
         value: "null".to_owned(),
         message: Some(240),
         is_final: true,
-        end: Some(QuotedEnd {
+        end: Some(EvidenceCompletion {
             time: 20_251_000_000,
             kind: EventKind::Ok,
             value: "14".to_owned(),
@@ -243,13 +247,13 @@ fn evidence() -> Evidence {
     }
 }
 
-fn message(id: u64, src: &str, dest: &str, body: &str) -> QuotedMessage {
-    let step = |time, event: &str| QuotedStep {
+fn message(id: u64, src: &str, dest: &str, body: &str) -> EvidenceMessage {
+    let step = |time, event: &str| EvidenceEvent {
         time,
         event: event.to_owned(),
         why: None,
     };
-    QuotedMessage {
+    EvidenceMessage {
         id,
         src: src.to_owned(),
         dest: dest.to_owned(),
@@ -258,7 +262,8 @@ fn message(id: u64, src: &str, dest: &str, body: &str) -> QuotedMessage {
     }
 }
 
-/// A suite with a transcript that passed weakly, one that failed, and a run that failed.
+/// Returns a grade with three items: a weak transcript that passed, a failed transcript and a
+/// failed run.
 pub(crate) fn grade() -> GradeDocument {
     let bin = ["./node.py".to_owned()];
     let weak = ItemResult {
@@ -283,8 +288,8 @@ pub(crate) fn grade() -> GradeDocument {
     };
     let run = ItemResult {
         time_s: 21.3,
-        note: invalid().summary,
-        runs: vec![valid(), invalid()],
+        note: invalid_verdict().summary,
+        runs: vec![valid_verdict(), invalid_verdict()],
         ..ItemResult::new(
             "partition",
             "Three nodes under partitions",
@@ -303,7 +308,7 @@ pub(crate) fn grade() -> GradeDocument {
     }
 }
 
-/// The environment of the run with the lost add.
+/// Returns the environment of the run that lost an add.
 pub(crate) fn environment() -> EnvironmentDocument {
     let file = |role, path: &str, bytes, digits: &str| ProgramFile {
         role,
@@ -315,13 +320,13 @@ pub(crate) fn environment() -> EnvironmentDocument {
     EnvironmentDocument {
         seal: None,
         schema: EnvironmentDocument::SCHEMA.to_owned(),
-        harness: Harness {
+        harness: BuildInfo {
             version: "0.1.0".to_owned(),
             hash: format!("blake3:{}", "0f".repeat(32)),
         },
         time: "vtime/1".to_owned(),
         kernel: "Linux 6.18.44".to_owned(),
-        processor: Processor {
+        processor: CpuInfo {
             model: "AMD EPYC".to_owned(),
             features: owned(&["avx2", "sha_ni"]),
         },

@@ -4,7 +4,7 @@ use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
 use serde_json::Value;
 
 use super::{
-    CheckDocument, ClassDocument, EnvironmentDocument, GradeDocument, TestsDocument,
+    CheckDocument, ClassDocument, EnvironmentDocument, GradeDocument, MultiRunDocument,
     VerdictDocument,
 };
 use crate::campaign::CampaignDocument;
@@ -20,25 +20,30 @@ pub const NAMES: &[&str] = &[
     "campaign-result",
 ];
 
-/// The schema with this name, as pretty JSON with a newline at its end.
+/// Returns the named JSON Schema, pretty-printed with a trailing newline, or `None` if the name is
+/// unknown.
 #[must_use]
 pub fn schema_by_name(name: &str) -> Option<String> {
     match name {
-        "verdict" => Some(schema_of::<VerdictDocument>(VerdictDocument::SCHEMA)),
-        "tests" => Some(schema_of::<TestsDocument>(TestsDocument::SCHEMA)),
-        "grade" => Some(schema_of::<GradeDocument>(GradeDocument::SCHEMA)),
-        "environment" => Some(schema_of::<EnvironmentDocument>(
+        "verdict" => Some(generate_schema::<VerdictDocument>(VerdictDocument::SCHEMA)),
+        "tests" => Some(generate_schema::<MultiRunDocument>(
+            MultiRunDocument::SCHEMA,
+        )),
+        "grade" => Some(generate_schema::<GradeDocument>(GradeDocument::SCHEMA)),
+        "environment" => Some(generate_schema::<EnvironmentDocument>(
             EnvironmentDocument::SCHEMA,
         )),
-        "check" => Some(schema_of::<CheckDocument>(CheckDocument::SCHEMA)),
-        "class" => Some(schema_of::<ClassDocument>(ClassDocument::SCHEMA)),
-        "campaign-result" => Some(schema_of::<CampaignDocument>(CampaignDocument::SCHEMA)),
+        "check" => Some(generate_schema::<CheckDocument>(CheckDocument::SCHEMA)),
+        "class" => Some(generate_schema::<ClassDocument>(ClassDocument::SCHEMA)),
+        "campaign-result" => Some(generate_schema::<CampaignDocument>(
+            CampaignDocument::SCHEMA,
+        )),
         _ => None,
     }
 }
 
-/// The schema of a type whose field `schema` always has the value `id`.
-fn schema_of<T: JsonSchema>(id: &str) -> String {
+/// Generates the schema of `T`, with its `schema` field fixed to `id`.
+fn generate_schema<T: JsonSchema>(id: &str) -> String {
     let generator = SchemaGenerator::new(SchemaSettings::draft2020_12());
     let mut schema = generator.into_root_schema_for::<T>();
     if let Some(field) = schema.pointer_mut("/properties/schema") {
@@ -57,15 +62,15 @@ mod tests {
     use crate::document::sample;
 
     fn validator(name: &str) -> jsonschema::Validator {
-        let text = schema_by_name(name).expect("a known schema");
+        let text = schema_by_name(name).expect("the schema name is known");
         let schema = serde_json::from_str(&text).expect("JSON");
-        jsonschema::validator_for(&schema).expect("a schema")
+        jsonschema::validator_for(&schema).expect("the schema is valid")
     }
 
-    /// The published files are those generated from the types. To write them again:
+    /// Checks that the files in `schemas/` match the types. Regenerate them with
     /// `UPDATE_SCHEMAS=1 cargo test -p results`.
     #[test]
-    fn the_published_schemas_are_up_to_date() {
+    fn published_schemas_are_up_to_date() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas");
         for name in NAMES {
             let path = dir.join(format!("{name}.json"));
@@ -83,11 +88,11 @@ mod tests {
     }
 
     #[test]
-    fn samples_validate_and_survive_a_round_trip() {
-        let verdict = serde_json::to_value(sample::invalid()).expect("JSON");
+    fn fixtures_validate_and_round_trip() {
+        let verdict = serde_json::to_value(sample::invalid_verdict()).expect("JSON");
         assert!(validator("verdict").is_valid(&verdict), "{verdict:#}");
         let back: VerdictDocument = serde_json::from_value(verdict).expect("the same type");
-        assert_eq!(back, sample::invalid());
+        assert_eq!(back, sample::invalid_verdict());
 
         let grade = serde_json::to_value(sample::grade()).expect("JSON");
         assert!(validator("grade").is_valid(&grade), "{grade:#}");
@@ -102,11 +107,11 @@ mod tests {
     }
 
     #[test]
-    fn the_schema_says_no_to_another_document() {
-        let mut document = serde_json::to_value(sample::invalid()).expect("JSON");
+    fn schema_rejects_invalid_documents() {
+        let mut document = serde_json::to_value(sample::invalid_verdict()).expect("JSON");
         document["verdict"] = Value::from("perhaps");
         assert!(!validator("verdict").is_valid(&document));
-        let mut document = serde_json::to_value(sample::invalid()).expect("JSON");
+        let mut document = serde_json::to_value(sample::invalid_verdict()).expect("JSON");
         document["schema"] = Value::from("splitbrain/verdict/2");
         assert!(!validator("verdict").is_valid(&document));
     }

@@ -8,7 +8,7 @@ use super::VerdictDocument;
 
 /// The results of several runs, as printed by `test --test-count N --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct TestsDocument {
+pub struct MultiRunDocument {
     /// The name and version of this format.
     pub schema: String,
     /// The combined verdict of all runs.
@@ -19,11 +19,11 @@ pub struct TestsDocument {
     pub runs: Vec<VerdictDocument>,
 }
 
-impl TestsDocument {
-    /// The name of the format.
+impl MultiRunDocument {
+    /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/tests/1";
 
-    /// The summary of these runs.
+    /// Creates a document that combines the verdicts of `runs`.
     #[must_use]
     pub fn new(runs: Vec<VerdictDocument>) -> Self {
         let failed = runs.iter().filter(|run| run.verdict != Verdict::Valid);

@@ -10,43 +10,44 @@ use super::grade::ItemResult;
 pub struct SuiteCheckDocument {
     /// The name and version of this format.
     pub schema: &'static str,
-    /// The suite's name.
+    /// The name of the suite.
     pub suite: String,
     /// Valid if the correct program passes and every variant has the expected result or a recorded
     /// exception.
     pub verdict: Verdict,
-    /// The seed of all gradings.
+    /// The seed used to grade every program.
     pub seed: String,
-    /// The directory with their runs: the correct program in `0`, the variants from `1` on.
+    /// The directory that contains the runs: `0` for the correct program, and `1` onwards for the
+    /// variants.
     pub record: String,
     /// True if every default variant was graded by every item that it affects. Only then does an
     /// empty `catches` mean that the item catches nothing.
     pub exhaustive: bool,
     /// The items, in the order of the suite. An item of a nested suite has the id `OUTER/INNER`.
-    pub items: Vec<CheckedItem>,
+    pub items: Vec<ItemCoverage>,
     /// The derived variants, the workload's bugs, and the programs of `--broken`.
-    pub variants: Vec<CheckedVariant>,
+    pub variants: Vec<VariantResult>,
     /// The broken variants that no item catches and no exception explains.
     pub survivors: Vec<String>,
 }
 
-/// The variants that one item catches.
+/// A suite item and the broken variants that it catches.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct CheckedItem {
+pub struct ItemCoverage {
     /// The item's id.
     pub id: String,
     /// The verdict of the correct program.
     pub right: Verdict,
-    /// The reason if that is not valid.
+    /// The reason why the correct program did not pass, if it did not.
     pub note: String,
     /// The broken variants that fail the item, while the correct program does not.
     pub catches: Vec<String>,
-    /// The mistakes that a transcript cannot catch.
+    /// A description of the bugs that a transcript cannot catch.
     pub blind_spots: Option<String>,
 }
 
-impl CheckedItem {
-    /// Creates the row for the correct program's result, without catches.
+impl ItemCoverage {
+    /// Creates an entry from the correct program's result, with an empty `catches`.
     #[must_use]
     pub fn new(id: &str, correct: &ItemResult, blind_spots: Option<String>) -> Self {
         Self {
@@ -61,7 +62,7 @@ impl CheckedItem {
 
 /// The result of one variant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct CheckedVariant {
+pub struct VariantResult {
     /// The name of the variant or bug, or the command of `--broken`.
     pub name: String,
     /// The result, compared with the expectation.
@@ -70,7 +71,7 @@ pub struct CheckedVariant {
     pub items: Vec<String>,
     /// The recorded exception, the evidence for `not-applicable`, or the note of the first item.
     pub reason: String,
-    /// The directory with its runs, if there are any.
+    /// The directory that contains the variant's runs, if there are any.
     pub record: Option<String>,
 }
 
@@ -126,14 +127,19 @@ impl VariantOutcome {
 impl SuiteCheckDocument {
     /// Combines the results, and fills in the catches of each item.
     #[must_use]
-    pub fn new(suite: &str, mut items: Vec<CheckedItem>, variants: Vec<CheckedVariant>) -> Self {
-        let with = |outcome| variants.iter().filter(move |one| one.outcome == outcome);
+    pub fn new(suite: &str, mut items: Vec<ItemCoverage>, variants: Vec<VariantResult>) -> Self {
+        let with_outcome = |outcome| {
+            variants
+                .iter()
+                .filter(move |variant| variant.outcome == outcome)
+        };
         for item in &mut items {
-            let caught = with(VariantOutcome::Caught).filter(|one| one.items.contains(&item.id));
-            item.catches = caught.map(|one| one.name.clone()).collect();
+            let caught = with_outcome(VariantOutcome::Caught)
+                .filter(|variant| variant.items.contains(&item.id));
+            item.catches = caught.map(|variant| variant.name.clone()).collect();
         }
-        let survivors = with(VariantOutcome::Survived).map(|one| one.name.clone());
-        let verdicts = variants.iter().map(|one| one.outcome.verdict());
+        let survivors = with_outcome(VariantOutcome::Survived).map(|variant| variant.name.clone());
+        let verdicts = variants.iter().map(|variant| variant.outcome.verdict());
         Self {
             schema: "splitbrain/suite-check/1",
             suite: suite.to_owned(),

@@ -28,7 +28,7 @@ pub struct VerdictDocument {
     pub time_mode: TimeMode,
     /// The determinism of the run.
     #[serde(default)]
-    pub level: Level,
+    pub level: DeterminismLevel,
     /// The reasons why the run is not fully deterministic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub level_why: Vec<String>,
@@ -37,7 +37,7 @@ pub struct VerdictDocument {
     pub remarks: Vec<String>,
     /// The sandbox that the programs ran in.
     #[serde(flatten)]
-    pub confinement: super::Confinement,
+    pub confinement: super::SandboxInfo,
     /// Whether a replay is expected to produce an identical journal.
     pub replayable: bool,
     /// The hash of the uncompressed journal: `blake3:...`.
@@ -71,10 +71,12 @@ pub struct VerdictDocument {
 }
 
 impl VerdictDocument {
-    /// By what it failed: the first anomaly of the check at fault, or that check; empty if valid.
+    /// Returns a label for the cause of the failure: the type of the primary failure's first
+    /// anomaly, or else that check's name. Returns an empty string if the run passed, and
+    /// `undecided` if no check explains the verdict.
     #[must_use]
     pub fn cause(&self) -> &str {
-        match Self::at_fault(&self.checks) {
+        match Self::primary_failure(&self.checks) {
             _ if self.verdict == Verdict::Valid => "",
             Some(check) => check
                 .anomalies
@@ -84,30 +86,32 @@ impl VerdictDocument {
         }
     }
 
-    /// The name of the format.
+    /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/verdict/1";
 
-    /// Whether the run was neither interrupted nor ended by a time limit.
+    /// Returns whether the run was neither interrupted nor stopped by a time limit.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         !self.interrupted && self.limit.is_none()
     }
 
-    /// The checks that did not pass: invalid ones first, then unknown ones.
+    /// Returns the checks that did not pass, with invalid ones before unknown ones.
     #[must_use]
     pub fn failed_checks(&self) -> Vec<&CheckResult> {
-        let of = |verdict| {
+        let with_verdict = |verdict| {
             self.checks
                 .iter()
                 .filter(move |check| check.verdict == verdict)
         };
-        of(Verdict::Invalid).chain(of(Verdict::Unknown)).collect()
+        with_verdict(Verdict::Invalid)
+            .chain(with_verdict(Verdict::Unknown))
+            .collect()
     }
 
-    /// The first check that has the verdict of the run; `None` if all passed. The `crash` check
+    /// Returns the first check with the worst verdict, or `None` if all passed. The `crash` check
     /// takes precedence, because a crash causes other violations.
     #[must_use]
-    pub fn at_fault(checks: &[CheckResult]) -> Option<&CheckResult> {
+    pub fn primary_failure(checks: &[CheckResult]) -> Option<&CheckResult> {
         let verdict = Verdict::merge(checks.iter().map(|check| check.verdict));
         let failed = checks
             .iter()
@@ -115,10 +119,10 @@ impl VerdictDocument {
         failed.min_by_key(|check| check.name != "crash")
     }
 
-    /// The summary of these checks: that of the check at fault, or that all passed.
+    /// Returns the summary of the primary failure, or a message that all checks passed.
     #[must_use]
     pub fn summarize(checks: &[CheckResult]) -> String {
-        match (Self::at_fault(checks), checks.len()) {
+        match (Self::primary_failure(checks), checks.len()) {
             (Some(check), _) => check.summary.clone(),
             (None, 0) => "nothing was checked".to_owned(),
             (None, 1) => "1 check passed".to_owned(),
@@ -144,7 +148,7 @@ pub enum TimeMode {
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "lowercase")]
-pub enum Level {
+pub enum DeterminismLevel {
     /// The run used real time and is not deterministic.
     #[default]
     Real,
@@ -154,10 +158,10 @@ pub enum Level {
     Exact,
 }
 
-impl Level {
-    /// Its name in documents and reports.
+impl DeterminismLevel {
+    /// Returns the name used in documents and reports.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Real => "real",
             Self::Virtual => "virtual",
@@ -212,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sentence_is_that_of_the_worst_check() {
+    fn summary_comes_from_worst_check() {
         let valid = CheckResult::valid("protocol", "all messages were well formed");
         let unknown = CheckResult::unknown("linear", "the search ran out of budget");
         let anomalies = vec![Anomaly::new("lost-add", "an add of 3 is missing")];
@@ -233,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_that_ended_a_node_is_the_headline() {
+    fn crash_takes_precedence_in_summary() {
         let invalid = |name: &str, text: &str| {
             CheckResult::invalid(name, text, vec![Anomaly::new("odd", text)])
         };

@@ -1,8 +1,8 @@
 //! JUnit XML, for continuous integration.
 //!
-//! One test case per check or item. `invalid` is a failure and `unknown` an error, because neither
-//! may look green. Some readers show only the first failure of a case, so each case has a single
-//! one with all details.
+//! Each check or item is one test case. `invalid` maps to a failure and `unknown` to an error,
+//! because neither may appear to pass. Some consumers show only the first failure of a case, so
+//! each case has a single failure that contains all details.
 
 use std::time::Duration;
 
@@ -11,18 +11,18 @@ use checker::run::CheckResult;
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
 
 use super::Style;
-use super::table::{evidence_of, failure_report};
+use super::table::{failure_report, render_evidence};
 use crate::document::{Evidence, GradeDocument, ItemResult, VerdictDocument};
-use crate::quote::visible;
+use crate::quote::escape_control;
 
-/// The style of evidence.
+/// The text style for evidence in failure descriptions.
 const STYLE: Style = Style {
     colour: false,
     width: 100,
 };
 
-/// A run as a test suite: one case per check.
-pub fn run_as_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
+/// Renders a run as a JUnit test suite with one case per check.
+pub fn run_to_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
     let mut suite = TestSuite::new(run.workload.as_str());
     suite.set_time(duration(run.stats.wall_s));
     add_properties(&mut suite, run);
@@ -33,11 +33,11 @@ pub fn run_as_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
         let status = status(Verdict::Unknown, error, "harness", error);
         suite.add_test_case(TestCase::new("harness", status));
     }
-    report(suite)
+    serialize_suite(suite)
 }
 
-/// A suite as a test suite: one case per item.
-pub fn grade_as_junit(grade: &GradeDocument) -> Result<String, SerializeError> {
+/// Renders a grade as a JUnit test suite with one case per item.
+pub fn grade_to_junit(grade: &GradeDocument) -> Result<String, SerializeError> {
     let mut suite = TestSuite::new(grade.suite.as_str());
     suite.set_time(duration(grade.items.iter().map(|item| item.time_s).sum()));
     suite.add_property(("points", grade.points.to_string().as_str()));
@@ -46,26 +46,26 @@ pub fn grade_as_junit(grade: &GradeDocument) -> Result<String, SerializeError> {
     for item in &grade.items {
         suite.add_test_case(item_case(item, grade));
     }
-    report(suite)
+    serialize_suite(suite)
 }
 
-/// A class or a campaign as a test suite: one case per submission or cell.
-pub fn report_as_junit(all: &super::Report) -> Result<String, SerializeError> {
-    let mut suite = TestSuite::new(all.name.as_str());
-    for one in &all.cases {
-        let text = format!("{}\n\n{}\n{}", one.note, one.details, one.replay);
+/// Renders a class or campaign as a JUnit test suite with one case per submission or cell.
+pub fn report_to_junit(test_report: &super::TestReport) -> Result<String, SerializeError> {
+    let mut suite = TestSuite::new(test_report.name.as_str());
+    for entry in &test_report.cases {
+        let text = format!("{}\n\n{}\n{}", entry.note, entry.details, entry.replay);
         let mut case = TestCase::new(
-            visible(&one.name),
-            status(one.verdict, &one.note, one.verdict.word(), &text),
+            escape_control(&entry.name),
+            status(entry.verdict, &entry.note, entry.verdict.as_str(), &text),
         );
-        case.set_classname(all.name.as_str())
-            .set_time(duration(one.time_s));
+        case.set_classname(test_report.name.as_str())
+            .set_time(duration(entry.time_s));
         suite.add_test_case(case);
     }
-    report(suite)
+    serialize_suite(suite)
 }
 
-fn report(suite: TestSuite) -> Result<String, SerializeError> {
+fn serialize_suite(suite: TestSuite) -> Result<String, SerializeError> {
     let mut report = Report::new("splitbrain");
     if let Some(time) = suite.time {
         report.set_time(time);
@@ -95,8 +95,8 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
 }
 
 fn check_text(check: &CheckResult, evidence: &Evidence) -> String {
-    let found = evidence_of(check, evidence, STYLE);
-    format!("{}\n\n{found}", check.summary)
+    let details = render_evidence(check, evidence, STYLE);
+    format!("{}\n\n{details}", check.summary)
 }
 
 fn item_case(item: &ItemResult, grade: &GradeDocument) -> TestCase {
@@ -111,7 +111,7 @@ fn item_case(item: &ItemResult, grade: &GradeDocument) -> TestCase {
             crate::seed::display(&run.seed),
             run.replay
         );
-        kind = first_kind_of(run);
+        kind = first_anomaly_kind(run);
     }
     let status = status(item.verdict, &item.note, kind, &text);
     let name = if item.title.is_empty() {
@@ -133,7 +133,7 @@ fn item_case(item: &ItemResult, grade: &GradeDocument) -> TestCase {
     case
 }
 
-fn first_kind_of(run: &VerdictDocument) -> &str {
+fn first_anomaly_kind(run: &VerdictDocument) -> &str {
     let failed = run.failed_checks().into_iter();
     let mut anomalies = failed.flat_map(|check| &check.anomalies);
     anomalies
@@ -147,9 +147,9 @@ fn status(verdict: Verdict, message: &str, kind: &str, text: &str) -> TestCaseSt
         Verdict::Invalid => TestCaseStatus::non_success(NonSuccessKind::Failure),
         Verdict::Unknown => TestCaseStatus::non_success(NonSuccessKind::Error),
     };
-    let lines: Vec<_> = text.trim_end().lines().map(visible).collect();
+    let lines: Vec<_> = text.trim_end().lines().map(escape_control).collect();
     status
-        .set_message(visible(message))
+        .set_message(escape_control(message))
         .set_type(kind)
         .set_description(lines.join("\n"));
     status
@@ -166,22 +166,22 @@ mod tests {
     use crate::document::sample;
 
     #[test]
-    fn a_run() {
-        insta::assert_snapshot!(run_as_junit(&sample::invalid()).expect("XML"));
+    fn renders_run() {
+        insta::assert_snapshot!(run_to_junit(&sample::invalid_verdict()).expect("XML"));
     }
 
     #[test]
-    fn a_suite() {
-        insta::assert_snapshot!(grade_as_junit(&sample::grade()).expect("XML"));
+    fn renders_grade() {
+        insta::assert_snapshot!(grade_to_junit(&sample::grade()).expect("XML"));
     }
 
     #[test]
-    fn control_characters_do_not_reach_the_file() {
-        let mut run = sample::invalid();
+    fn control_characters_are_escaped() {
+        let mut run = sample::invalid_verdict();
         run.checks[1].summary = "bell \u{7} & escape \u{1b}[31m <tag> ]]> \u{fffe}".to_owned();
         run.evidence.messages[0].body = "nul \u{0}".to_owned();
         run.error = Some("\u{1}".to_owned());
-        let xml = run_as_junit(&run).expect("XML");
+        let xml = run_to_junit(&run).expect("XML");
         let bad = |c: char| (c.is_control() && c != '\n') || c == '\u{fffe}';
         assert!(!xml.contains(bad), "{xml}");
         assert!(
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn times_that_make_no_sense_are_no_panic() {
+    fn invalid_durations_become_zero() {
         for time in [f64::NAN, -1.0, f64::INFINITY, 1e300] {
             assert_eq!(duration(time), Duration::ZERO);
         }

@@ -1,71 +1,72 @@
-//! Sentences about a recorded history, for terminals and HTML pages.
+//! Messages about a checked history, shared by terminal and HTML reports.
 
 use checker::levels::Level;
-use checker::{Verdict, listed};
+use checker::{Verdict, format_list};
 
-use super::text::counted;
-use crate::document::check::{LevelRow, StalenessFigures, Undecided, Violation};
-use crate::document::{CheckDocument, CheckedOp};
-use crate::quote::shorten;
+use super::text::pluralize;
+use crate::document::check::{LevelVerdict, StalenessStats, UndecidedObject, Violation};
+use crate::document::{CheckDocument, WitnessOp};
+use crate::quote::truncate_middle;
 
-/// Maximum length of a sentence in characters: it may quote untrusted text.
-const MAX_SENTENCE: usize = 600;
+/// The maximum length of a message, which may quote untrusted text.
+const MAX_MESSAGE_CHARS: usize = 600;
 /// Maximum number of steps shown per violation.
 const MAX_STEPS: usize = 16;
 /// Maximum length of an operation in characters.
-const MAX_OPERATION: usize = 160;
+const MAX_OPERATION_CHARS: usize = 160;
 
 /// The column titles of the table of consistency levels.
 pub(super) const LEVEL_COLUMNS: [&str; 3] = ["consistency level", "result", "details"];
 
-/// The headline, and whether it is the summary of all. An error in the file or the only violation
-/// takes precedence.
-pub(super) fn finding(check: &CheckDocument) -> (String, bool) {
+/// Returns the headline, and whether it is the document's overall summary. A read error without
+/// violations, or the violation of a single-object history, is used instead of the summary.
+pub(super) fn headline_text(check: &CheckDocument) -> (String, bool) {
     match (&check.broken_off, &check.violations[..]) {
-        (Some(error), []) => (clipped(error), false),
-        (_, [only]) if check.objects == 1 => (located(only), false),
+        (Some(error), []) => (truncate_message(error), false),
+        (_, [only]) if check.objects == 1 => (describe_violation(only), false),
         _ => (check.summary.clone(), true),
     }
 }
 
-/// The steps that explain a violation, limited in number.
-pub(super) fn steps(violation: &Violation) -> Vec<String> {
+/// Returns the steps that explain a violation. Steps beyond `MAX_STEPS` are replaced by a note.
+pub(super) fn explanation_steps(violation: &Violation) -> Vec<String> {
     let steps = violation.steps.iter().take(MAX_STEPS);
-    let mut steps: Vec<String> = steps.map(|step| clipped(step)).collect();
+    let mut steps: Vec<String> = steps.map(|step| truncate_message(step)).collect();
     let more = violation.steps.len().saturating_sub(MAX_STEPS);
     if more > 0 {
-        let more = counted(more as u64, "more step");
+        let more = pluralize(more as u64, "more step");
         steps.push(format!("Use --format json to see {more}."));
     }
     steps
 }
 
-/// Shortens a sentence to its maximum length.
-pub(super) fn clipped(sentence: &str) -> String {
-    shorten(sentence, MAX_SENTENCE)
+/// Truncates a message to `MAX_MESSAGE_CHARS` and escapes control characters.
+pub(super) fn truncate_message(message: &str) -> String {
+    truncate_middle(message, MAX_MESSAGE_CHARS)
 }
 
 /// Maximum length of a key in characters.
-const MAX_KEY: usize = 60;
+const MAX_KEY_CHARS: usize = 60;
 
-/// Names an object: `key "x"` or `element 7`.
+/// Formats the name of an object, such as `key "x"` or `element 7`.
 fn object_name(key: &str) -> String {
     let noun = if key.starts_with("element ") {
         ""
     } else {
         "key "
     };
-    format!("{noun}{}", shorten(key, MAX_KEY))
+    format!("{noun}{}", truncate_middle(key, MAX_KEY_CHARS))
 }
 
-/// ` on key "x"`, if the object has a key.
-pub(super) fn of_key(key: Option<&String>) -> String {
+/// Returns a suffix such as ` on key "x"`, or an empty string if there is no key.
+pub(super) fn key_suffix(key: Option<&String>) -> String {
     key.map_or_else(String::new, |key| format!(" on {}", object_name(key)))
 }
 
-/// Returns the summary of a violation, followed by its object unless the summary names it.
-pub(super) fn located(violation: &Violation) -> String {
-    let summary = clipped(&violation.summary);
+/// Returns the summary of a violation, with the object's name appended unless the summary already
+/// contains it.
+pub(super) fn describe_violation(violation: &Violation) -> String {
+    let summary = truncate_message(&violation.summary);
     match violation.key.as_deref().map(object_name) {
         Some(name) if !summary.contains(&name) => format!("{summary} ({name})"),
         _ => summary,
@@ -73,13 +74,13 @@ pub(super) fn located(violation: &Violation) -> String {
 }
 
 /// Describes an operation for a table or tooltip, with its outcome unless it succeeded.
-pub(super) fn operation(op: &CheckedOp) -> String {
+pub(super) fn describe_operation(op: &WitnessOp) -> String {
     let outcome = match op.end_line {
         None => " (indeterminate)",
         Some(_) if op.has_failed => " (failed)",
         Some(_) => "",
     };
-    shorten(&op.op, MAX_OPERATION) + outcome
+    truncate_middle(&op.op, MAX_OPERATION_CHARS) + outcome
 }
 
 /// Returns one `explain` command for each kind of violation.
@@ -93,9 +94,9 @@ pub(super) fn explain_commands(violations: &[Violation]) -> Vec<String> {
     commands.collect()
 }
 
-/// The strongest consistency levels that hold for a history that is not linearizable.
-pub(super) fn strongest(check: &CheckDocument) -> String {
-    let meaning = |word: &str| Level::of(word).map_or("", Level::meaning);
+/// Describes the strongest consistency levels that hold for a history that is not linearizable.
+pub(super) fn describe_strongest_levels(check: &CheckDocument) -> String {
+    let meaning = |name: &str| Level::from_name(name).map_or("", Level::description);
     match &check.strongest[..] {
         [] => "No weaker consistency level could be confirmed.".to_owned(),
         [only] => format!(
@@ -105,30 +106,37 @@ pub(super) fn strongest(check: &CheckDocument) -> String {
         [first, others @ ..] => {
             let mut all = vec![format!("{first} ({})", meaning(first))];
             all.extend_from_slice(others);
-            format!("These weaker consistency levels hold: {}.", listed(&all))
+            format!(
+                "These weaker consistency levels hold: {}.",
+                format_list(&all)
+            )
         }
     }
 }
 
-/// Each level with its meaning if it holds, or else the reason; repetitions are abbreviated.
-pub(super) fn level_rows(check: &CheckDocument) -> impl Iterator<Item = (&LevelRow, String)> {
+/// Returns each consistency level with its table text: the level's definition if it holds, and
+/// otherwise the reason. A repeated reason becomes "same as above".
+pub(super) fn level_rows(check: &CheckDocument) -> impl Iterator<Item = (&LevelVerdict, String)> {
     let above = std::iter::once(None).chain(check.levels.iter().map(Some));
     check.levels.iter().zip(above).map(|(row, above)| {
         let is_same = above.is_some_and(|above| above.why == row.why);
-        let why = match row.verdict {
-            Verdict::Valid => Level::of(&row.level).map_or("", Level::meaning).to_owned(),
+        let details = match row.verdict {
+            Verdict::Valid => Level::from_name(&row.level)
+                .map_or("", Level::description)
+                .to_owned(),
             _ if is_same => "same as above".to_owned(),
-            _ => clipped(&row.why),
+            _ => truncate_message(&row.why),
         };
-        (row, why)
+        (row, details)
     })
 }
 
-/// What was proved of an undecided object, and what a decision would need.
-pub(super) fn undecided(undecided: &Undecided) -> String {
+/// Describes an undecided object: the limit that was hit, the verified properties, and the
+/// resources needed for a verdict.
+pub(super) fn describe_undecided(undecided: &UndecidedObject) -> String {
     let text = format!(
         "Inconclusive{}: {}. The history is consistent up to line {} of {}.",
-        of_key(undecided.key.as_ref()),
+        key_suffix(undecided.key.as_ref()),
         undecided.lacking,
         undecided.fits_to_line,
         undecided.last_line
@@ -137,14 +145,15 @@ pub(super) fn undecided(undecided: &Undecided) -> String {
     more.fold(text, |text, sentence| format!("{text} {sentence}"))
 }
 
-/// Coverage of a valid history: concurrency, faults, and reads that could have been stale.
-pub(super) fn coverage(check: &CheckDocument) -> String {
+/// Describes the coverage of a valid history: concurrency, faults, and reads that could have been
+/// stale.
+pub(super) fn describe_coverage(check: &CheckDocument) -> String {
     let coverage = check.coverage;
     let faults = coverage.during_faults.map(|count| match count {
         0 => " No operation overlapped a fault.".to_owned(),
         count => format!(
             " {} may have overlapped a fault.",
-            counted(count, "operation")
+            pluralize(count, "operation")
         ),
     });
     let faults = faults.unwrap_or_default();
@@ -160,29 +169,29 @@ pub(super) fn coverage(check: &CheckDocument) -> String {
         coverage.overlapping,
         check.judged,
         coverage.most_open,
-        counted(coverage.exposed_reads, "read"),
-        counted(coverage.indeterminate, "operation"),
+        pluralize(coverage.exposed_reads, "read"),
+        pluralize(coverage.indeterminate, "operation"),
     )
 }
 
-/// Staleness of reads.
-pub(super) fn staleness(stale: &StalenessFigures) -> String {
-    let seen = format!(
+/// Describes the staleness of reads: quorum visibility, lag and inversions.
+pub(super) fn describe_staleness(stale: &StalenessStats) -> String {
+    let visibility = format!(
         "Quorum visibility: {} of {} reads returned the latest acknowledged write or a concurrent \
          one.",
         stale.quorum_visible_reads, stale.reads,
     );
-    let others = match (stale.stale_reads, counted(stale.versions_max, "version")) {
+    let lag = match (stale.stale_reads, pluralize(stale.versions_max, "version")) {
         (0, _) => String::new(),
-        // Times are optional in a history.
+        // A history need not have timestamps, in which case the lag is only known in versions.
         (_, versions) if stale.behind_max_ms == 0.0 => {
-            let nearly_all = counted(stale.versions_p99, "version");
-            format!(" Stale reads were at most {versions} behind (p99: {nearly_all}).")
+            let p99 = pluralize(stale.versions_p99, "version");
+            format!(" Stale reads were at most {versions} behind (p99: {p99}).")
         }
         (_, versions) => format!(
             " Stale reads were at most {versions} and {:.1} ms behind (p99: {} and {:.1} ms).",
             stale.behind_max_ms,
-            counted(stale.versions_p99, "version"),
+            pluralize(stale.versions_p99, "version"),
             stale.behind_p99_ms,
         ),
     };
@@ -190,8 +199,8 @@ pub(super) fn staleness(stale: &StalenessFigures) -> String {
         0 => String::new(),
         count => format!(
             " {} returned an older version than an earlier read.",
-            counted(count, "read")
+            pluralize(count, "read")
         ),
     };
-    seen + &others + &inversions
+    visibility + &lag + &inversions
 }

@@ -3,7 +3,8 @@
 use anstyle::{AnsiColor, Effects};
 use checker::Verdict;
 
-/// Width and colours of terminal output. The caller detects the terminal.
+/// The width and colour settings for terminal output. The caller is responsible for detecting the
+/// terminal's capabilities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Style {
     /// Whether colours are used.
@@ -22,16 +23,16 @@ impl Default for Style {
 }
 
 impl Style {
-    /// The width used for layout. Narrower terminals must wrap lines themselves; wider lines would
-    /// be hard to read.
+    /// Returns the layout width, clamped to between 60 and 120 columns. A narrower terminal wraps
+    /// the lines itself, and wider lines would be hard to read.
     pub(super) fn columns(self) -> usize {
         self.width.clamp(60, 120)
     }
 
-    /// Adds the colour of a tone to a text.
+    /// Wraps `text` in the ANSI codes for `tone`, if colour is enabled.
     pub(super) fn paint(self, tone: Tone, text: &str) -> String {
         if self.colour && tone != Tone::Plain {
-            let style = tone.style();
+            let style = tone.ansi_style();
             format!("{style}{text}{style:#}")
         } else {
             text.to_owned()
@@ -39,42 +40,42 @@ impl Style {
     }
 }
 
-/// The meaning of a text, which decides its colour.
+/// The semantic role of a piece of text, which determines its colour.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Tone {
     /// No special meaning.
     #[default]
     Plain,
-    /// Success.
-    Good,
-    /// Failure.
-    Bad,
-    /// Undecided or indeterminate.
-    Unsure,
-    /// Emphasis.
+    /// A passing result, in green.
+    Success,
+    /// A failing result, in bold red.
+    Failure,
+    /// An inconclusive or indeterminate result, in yellow.
+    Warning,
+    /// Emphasized text, in bold.
     Strong,
-    /// Less important.
+    /// Secondary text, dimmed.
     Faint,
 }
 
 impl Tone {
-    /// The colour of a verdict.
-    pub(super) fn of(verdict: Verdict) -> Self {
+    /// Returns the tone for a verdict.
+    pub(super) fn from_verdict(verdict: Verdict) -> Self {
         match verdict {
-            Verdict::Valid => Self::Good,
-            Verdict::Invalid => Self::Bad,
-            Verdict::Unknown => Self::Unsure,
+            Verdict::Valid => Self::Success,
+            Verdict::Invalid => Self::Failure,
+            Verdict::Unknown => Self::Warning,
         }
     }
 
-    /// Its terminal style.
-    pub(super) fn style(self) -> anstyle::Style {
+    /// Returns the ANSI style for this tone.
+    pub(super) fn ansi_style(self) -> anstyle::Style {
         let plain = anstyle::Style::new();
         match self {
             Self::Plain => plain,
-            Self::Good => plain.fg_color(Some(AnsiColor::Green.into())),
-            Self::Bad => plain.fg_color(Some(AnsiColor::Red.into())) | Effects::BOLD,
-            Self::Unsure => plain.fg_color(Some(AnsiColor::Yellow.into())),
+            Self::Success => plain.fg_color(Some(AnsiColor::Green.into())),
+            Self::Failure => plain.fg_color(Some(AnsiColor::Red.into())) | Effects::BOLD,
+            Self::Warning => plain.fg_color(Some(AnsiColor::Yellow.into())),
             Self::Strong => plain | Effects::BOLD,
             Self::Faint => plain | Effects::DIMMED,
         }

@@ -5,25 +5,25 @@ use tabled::grid::util::string::get_string_width;
 use super::style::{Style, Tone};
 pub(super) use super::wrap::wrap;
 
-/// The width of a line in columns.
-pub(super) fn width_of(line: &str) -> usize {
+/// Returns the display width of a line, in terminal columns.
+pub(super) fn display_width(line: &str) -> usize {
     get_string_width(line)
 }
 
-/// A text as a paragraph that fits the terminal.
+/// Wraps `text` to the terminal width. Every line of the result ends with a newline.
 #[must_use]
-pub fn wrapped(text: &str, style: Style) -> String {
-    paragraph(text, 0, style.columns())
+pub fn wrap_to_terminal(text: &str, style: Style) -> String {
+    format_paragraph(text, 0, style.columns())
 }
 
-/// A text as a paragraph: wrapped, every line indented.
-pub(super) fn paragraph(text: &str, indent: usize, columns: usize) -> String {
+/// Wraps `text` and indents every line by `indent` spaces. `columns` includes the indentation.
+pub(super) fn format_paragraph(text: &str, indent: usize, columns: usize) -> String {
     let lines = wrap(text, columns.saturating_sub(indent));
-    indented(&lines, indent)
+    indent_lines(&lines, indent)
 }
 
-/// Joins lines, each with this indentation and a newline.
-pub(super) fn indented(lines: &[String], indent: usize) -> String {
+/// Indents each line by `indent` spaces and terminates it with a newline.
+pub(super) fn indent_lines(lines: &[String], indent: usize) -> String {
     lines
         .iter()
         .map(|line| format!("{:indent$}{line}", "").trim_end().to_owned() + "\n")
@@ -41,8 +41,8 @@ pub(super) fn footer_line(label: &str, value: &str, style: Style) -> String {
     }
 }
 
-/// `1.3 ms`, `131 ms`, `12.3 s`.
-pub(super) fn milliseconds(ms: f64) -> String {
+/// Formats a duration with a suitable unit and precision, such as `1.3 ms`, `131 ms` or `12.3 s`.
+pub(super) fn format_duration_ms(ms: f64) -> String {
     if ms < 10.0 {
         format!("{ms:.1} ms")
     } else if ms < 10_000.0 {
@@ -52,8 +52,8 @@ pub(super) fn milliseconds(ms: f64) -> String {
     }
 }
 
-/// `1.250 s`: a time in the run.
-pub(super) fn moment(time_ns: u64) -> String {
+/// Formats a time since the start of the run in seconds, such as `1.250 s`.
+pub(super) fn format_timestamp(time_ns: u64) -> String {
     format!(
         "{}.{:03} s",
         time_ns / 1_000_000_000,
@@ -61,8 +61,8 @@ pub(super) fn moment(time_ns: u64) -> String {
     )
 }
 
-/// `1 operation`, `2 operations`.
-pub(super) fn counted(n: u64, noun: &str) -> String {
+/// Formats a count with a regular noun, such as `1 operation` or `2 operations`.
+pub(super) fn pluralize(n: u64, noun: &str) -> String {
     format!("{n} {noun}{}", if n == 1 { "" } else { "s" })
 }
 
@@ -71,11 +71,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_have_as_many_digits_as_they_deserve() {
-        assert_eq!(milliseconds(1.25), "1.2 ms");
-        assert_eq!(milliseconds(130.75), "131 ms");
-        assert_eq!(milliseconds(12_345.0), "12.3 s");
-        assert_eq!(moment(1_250_400_000), "1.250 s");
-        assert_eq!(counted(1, "message"), "1 message");
+    fn formats_durations_and_counts() {
+        assert_eq!(format_duration_ms(1.25), "1.2 ms");
+        assert_eq!(format_duration_ms(130.75), "131 ms");
+        assert_eq!(format_duration_ms(12_345.0), "12.3 s");
+        assert_eq!(format_timestamp(1_250_400_000), "1.250 s");
+        assert_eq!(pluralize(1, "message"), "1 message");
     }
 }

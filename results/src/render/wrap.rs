@@ -1,11 +1,11 @@
 //! Line wrapping that keeps words and JSON tokens intact.
 
-use super::text::width_of;
-use crate::quote::visible;
+use super::text::display_width;
+use crate::quote::escape_control;
 
-/// A position at which a line can be broken, from the least to the most preferred.
+/// The kind of a possible line break, ordered from least to most preferred.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Break {
+enum BreakKind {
     InsideToken,
     /// At a space or after a comma in a quoted string.
     InsideString,
@@ -24,18 +24,18 @@ enum Break {
 /// indentation are preserved, and control characters are escaped.
 pub(super) fn wrap(text: &str, columns: usize) -> Vec<String> {
     text.split('\n')
-        .flat_map(|line| wrap_line(&visible(line.trim_end()), columns.max(2)))
+        .flat_map(|line| wrap_line(&escape_control(line.trim_end()), columns.max(2)))
         .collect()
 }
 
 fn wrap_line(line: &str, columns: usize) -> Vec<String> {
-    let breaks = breaks_of(line);
+    let breaks = classify_breaks(line);
     let (mut lines, mut start) = (Vec::new(), 0);
     loop {
         let later = &breaks[breaks.partition_point(|(at, _)| *at <= start)..];
         let fitting = later
             .iter()
-            .take_while(|(at, _)| width_of(&line[start..*at]) <= columns);
+            .take_while(|(at, _)| display_width(&line[start..*at]) <= columns);
         // Among equally good breaks, `max_by_key` returns the last one.
         let best = fitting.max_by_key(|(_, kind)| *kind).or(later.first());
         let end = best.map_or(line.len(), |(at, _)| *at);
@@ -48,7 +48,7 @@ fn wrap_line(line: &str, columns: usize) -> Vec<String> {
 }
 
 /// Classifies the byte offset after each character. The end of the line counts as a space.
-fn breaks_of(line: &str) -> Vec<(usize, Break)> {
+fn classify_breaks(line: &str) -> Vec<(usize, BreakKind)> {
     let indent = line.len() - line.trim_start_matches(' ').len();
     let mut string_end = 0;
     let classify = |(at, c): (usize, char)| {
@@ -57,16 +57,16 @@ fn breaks_of(line: &str) -> Vec<(usize, Break)> {
         }
         let end = at + c.len_utf8();
         let kind = match (c, line[end..].chars().next()) {
-            (_, None) => Break::Space,
-            _ if end <= indent => Break::InsideToken,
-            (_, Some(' ')) | (',', _) if end < string_end => Break::InsideString,
-            _ if end < string_end => Break::InsideToken,
-            (':', _) if line[..at].ends_with('"') => Break::AfterColon,
-            (_, Some(' ')) => Break::Space,
-            (',', _) => Break::AfterComma,
-            (':' | '[' | '{', _) => Break::AfterColon,
-            (']' | '}', _) | (_, Some(',' | ':' | ']' | '}')) => Break::BeforePunctuation,
-            _ => Break::InsideToken,
+            (_, None) => BreakKind::Space,
+            _ if end <= indent => BreakKind::InsideToken,
+            (_, Some(' ')) | (',', _) if end < string_end => BreakKind::InsideString,
+            _ if end < string_end => BreakKind::InsideToken,
+            (':', _) if line[..at].ends_with('"') => BreakKind::AfterColon,
+            (_, Some(' ')) => BreakKind::Space,
+            (',', _) => BreakKind::AfterComma,
+            (':' | '[' | '{', _) => BreakKind::AfterColon,
+            (']' | '}', _) | (_, Some(',' | ':' | ']' | '}')) => BreakKind::BeforePunctuation,
+            _ => BreakKind::InsideToken,
         };
         (end, kind)
     };
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn own_lines_and_their_indentation_are_kept() {
+    fn preserves_line_breaks_and_indentation() {
         assert_eq!(
             wrap("def f():\n    return 1\r\n", 80),
             ["def f():", "    return 1", ""]
@@ -165,14 +165,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_json_token_is_split_only_if_it_is_wider_than_a_line(
+        fn splits_json_token_only_if_wider_than_line(
             tokens in json_tokens(),
             (before, after) in prop::sample::select(vec![("", ""), ("n0 sent ", " to c1.")]),
             columns in 8_usize..60,
         ) {
             let text = format!("{before}{}{after}", tokens.concat());
             let lines = wrap(&text, columns);
-            prop_assert!(lines.iter().all(|line| width_of(line) <= columns), "{lines:#?}");
+            prop_assert!(lines.iter().all(|line| display_width(line) <= columns), "{lines:#?}");
             // Spaces can disappear at a break, so offsets do not count them.
             let length = |text: &str| text.replace(' ', "").len();
             prop_assert_eq!(lines.concat().replace(' ', ""), text.replace(' ', ""));
@@ -182,7 +182,7 @@ mod tests {
             for token in &tokens {
                 let end = start + length(token);
                 let is_split = ends.iter().any(|at| start < *at && *at < end);
-                prop_assert!(!is_split || width_of(token) > columns, "{token} in {lines:#?}");
+                prop_assert!(!is_split || display_width(token) > columns, "{token} in {lines:#?}");
                 start = end;
             }
         }

@@ -1,20 +1,20 @@
-//! Errors of run directories.
+//! The error type for operations on run directories.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::Exit;
 
-/// Why a run directory cannot be created, written or read.
+/// An error from creating, writing or reading a run directory.
 #[derive(Debug, thiserror::Error)]
 pub enum RunDirError {
-    /// The directory holds other files than those of a run.
+    /// The directory contains files that do not belong to a run.
     #[error(
         "refusing to overwrite {}: it is not empty and is not a run directory. Empty it or choose \
          another directory",
         path.display()
     )]
-    Occupied {
+    NotEmpty {
         /// The directory.
         path: PathBuf,
     },
@@ -32,7 +32,7 @@ pub enum RunDirError {
     Create {
         /// The file or directory.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// A file cannot be written.
@@ -40,7 +40,7 @@ pub enum RunDirError {
     Write {
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// A file cannot be read.
@@ -48,7 +48,7 @@ pub enum RunDirError {
     Read {
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// A file cannot be parsed.
@@ -56,20 +56,20 @@ pub enum RunDirError {
     Parse {
         /// The file.
         path: PathBuf,
-        /// The parser's error.
+        /// The underlying JSON error.
         source: serde_json::Error,
     },
-    /// The hash of the journal is not the one in the verdict.
+    /// The hash of the journal does not match the one in the verdict.
     #[error(
         "{} was modified or truncated after the run: its hash does not match verdict.json, so it \
          cannot be used for comparison",
         path.display()
     )]
-    Changed {
+    HashMismatch {
         /// The file.
         path: PathBuf,
     },
-    /// The directory holds no result of any kind.
+    /// The directory contains no run, grade or campaign results.
     #[error(
         "no run, grade or campaign results found in {}. Use `splitbrain list runs` to see the \
          recorded runs",
@@ -79,48 +79,48 @@ pub enum RunDirError {
         /// The directory.
         path: PathBuf,
     },
-    /// The directory holds no run.
+    /// The directory has no `plan.json`.
     #[error(
         "{} is not a run directory: it has no plan.json. Use `splitbrain list runs` to see the \
          recorded runs",
         path.display()
     )]
-    NoRun {
+    NotARunDir {
         /// The directory.
         path: PathBuf,
     },
 }
 
 impl RunDirError {
-    /// Its exit code.
+    /// Returns the process exit code for this error.
     #[must_use]
-    pub fn exit(&self) -> Exit {
+    pub fn exit_code(&self) -> Exit {
         match self {
-            Self::Occupied { .. } | Self::InUse { .. } | Self::Create { .. } => Exit::CannotCreate,
+            Self::NotEmpty { .. } | Self::InUse { .. } | Self::Create { .. } => Exit::CannotCreate,
             Self::Write { .. } => Exit::Io,
             Self::Read { source, .. } if source.kind() == io::ErrorKind::NotFound => Exit::NoInput,
             Self::Read { source, .. } if source.kind() == io::ErrorKind::InvalidData => {
                 Exit::BadData
             }
             Self::Read { .. } => Exit::Io,
-            Self::Parse { .. } | Self::Changed { .. } => Exit::BadData,
-            Self::NoRun { .. } | Self::NoResult { .. } => Exit::NoInput,
+            Self::Parse { .. } | Self::HashMismatch { .. } => Exit::BadData,
+            Self::NotARunDir { .. } | Self::NoResult { .. } => Exit::NoInput,
         }
     }
 
-    /// For `map_err`: a file or directory could not be created.
+    /// Returns a closure for `map_err` that wraps an I/O error in the `Create` variant.
     pub(crate) fn create(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |source| Self::Create { path, source }
     }
 
-    /// For `map_err`: a file could not be written.
+    /// Returns a closure for `map_err` that wraps an I/O error in the `Write` variant.
     pub(crate) fn write(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |source| Self::Write { path, source }
     }
 
-    /// For `map_err`: a file could not be read.
+    /// Returns a closure for `map_err` that wraps an I/O error in the `Read` variant.
     pub(crate) fn read(path: &Path) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |source| Self::Read { path, source }

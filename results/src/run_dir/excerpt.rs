@@ -1,13 +1,14 @@
-//! Quotes the stderr that a node wrote at the moment of an anomaly.
+//! Extracts the stderr output that a node wrote at the time of an anomaly.
 
 use checker::run::Anomaly;
 
 use super::RunDir;
 use crate::document::{Evidence, StderrExcerpt};
 use crate::quote::is_message_log;
-use crate::trace::log_of;
+use crate::trace::read_timestamped_log;
 
-/// Maximum number of lines of an excerpt. The last ones are kept, because they end a stack trace.
+/// Maximum number of lines in an excerpt. The last lines are kept, because they hold the end of a
+/// stack trace.
 const MAX_LINES: usize = 5;
 /// Maximum number of bytes of a log that are searched.
 const MAX_LOG_BYTES: u64 = 4 << 20;
@@ -17,7 +18,7 @@ const MAX_HANDLING_NS: u64 = 50_000_000;
 const MARGIN_NS: u64 = 1_000_000;
 
 /// Returns the lines that a node wrote while it handled the last operation of the anomaly. For an
-/// anomaly without operations, returns the lines from the sending of its last message.
+/// anomaly without operations, returns the lines written around the time its last message was sent.
 pub(super) fn stderr_excerpt(
     dir: &RunDir,
     anomaly: &Anomaly,
@@ -35,7 +36,7 @@ pub(super) fn stderr_excerpt(
     };
     let window_us = window[0] / 1000..=window[1].saturating_add(MARGIN_NS) / 1000;
     // A node chooses the `src` of its messages, so the name must not escape the directory.
-    let log = log_of(&dir.stderr_path(&node.replace('/', "")), MAX_LOG_BYTES);
+    let log = read_timestamped_log(&dir.stderr_path(&node.replace('/', "")), MAX_LOG_BYTES);
     let lines = log.into_iter().filter(|(time_us, line)| {
         window_us.contains(time_us) && !line.is_empty() && !is_message_log(line)
     });

@@ -1,4 +1,4 @@
-//! `history.jsonl`: every invocation and completion, one per line.
+//! Reads and writes `history.jsonl`, which has one line per invocation or completion.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Write};
@@ -8,15 +8,15 @@ use checker::run::HistoryLine;
 
 use super::RunDirError;
 
-/// Interval of flushes in nanoseconds of the run's time, checked when a line is written.
+/// Interval between flushes, on the run's clock. It is checked only when a line is written.
 pub(super) const FLUSH_INTERVAL_NS: u64 = 200_000_000;
 
-/// Writes the history.
+/// A buffered writer for `history.jsonl`.
 #[derive(Debug)]
 pub struct HistoryWriter {
     path: PathBuf,
     file: BufWriter<File>,
-    flushed_ns: u64,
+    last_flush_ns: u64,
 }
 
 impl HistoryWriter {
@@ -25,58 +25,59 @@ impl HistoryWriter {
         Ok(Self {
             path: path.to_owned(),
             file: BufWriter::new(file),
-            flushed_ns: 0,
+            last_flush_ns: 0,
         })
     }
 
-    /// Truncates the history and starts again.
-    pub fn anew(self) -> Result<Self, RunDirError> {
+    /// Truncates the history file and returns a new writer for it.
+    pub fn reset(self) -> Result<Self, RunDirError> {
         Self::create(&self.path)
     }
 
-    /// Appends a line. It is flushed after at most 200 ms of the run's time, if further lines
-    /// follow.
+    /// Appends a line, and flushes if at least 200 ms have passed on the run's clock since the last
+    /// flush.
     pub fn write(&mut self, line: &HistoryLine) -> Result<(), RunDirError> {
         serde_json::to_writer(&mut self.file, line)
             .map_err(std::io::Error::from)
             .and_then(|()| self.file.write_all(b"\n"))
             .map_err(RunDirError::write(&self.path))?;
-        if line.time.saturating_sub(self.flushed_ns) >= FLUSH_INTERVAL_NS {
-            self.flushed_ns = line.time;
+        if line.time.saturating_sub(self.last_flush_ns) >= FLUSH_INTERVAL_NS {
+            self.last_flush_ns = line.time;
             self.flush()?;
         }
         Ok(())
     }
 
-    /// Writes the buffer to the file, so that it survives a kill.
+    /// Flushes the buffer to the file, so that the data survives if the process is killed.
     pub fn flush(&mut self) -> Result<(), RunDirError> {
         self.file.flush().map_err(RunDirError::write(&self.path))
     }
 }
 
-/// Reads a history line by line. An incomplete last line, as left by a kill, is ignored.
+/// Reads a history line by line. An incomplete last line, which a killed run can leave behind, is
+/// ignored.
 #[derive(Debug)]
 pub struct HistoryReader {
     path: PathBuf,
-    lines: BufReader<File>,
+    reader: BufReader<File>,
     line: Vec<u8>,
 }
 
 impl HistoryReader {
     pub(super) fn open(path: &Path) -> Result<Self, RunDirError> {
-        let file =
-            super::open_regular(path, super::MAX_RECORD_BYTES).map_err(RunDirError::read(path))?;
+        let file = super::open_regular_file(path, super::MAX_RECORD_BYTES)
+            .map_err(RunDirError::read(path))?;
         Ok(Self {
             path: path.to_owned(),
-            lines: BufReader::new(file),
+            reader: BufReader::new(file),
             line: Vec::new(),
         })
     }
 
-    /// The next line's bytes, or `None` at the end.
+    /// Returns the next line without its newline, or `None` at the end of the file.
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, RunDirError> {
         self.line.clear();
-        self.lines
+        self.reader
             .read_until(b'\n', &mut self.line)
             .map_err(RunDirError::read(&self.path))?;
         Ok(self.line.strip_suffix(b"\n"))

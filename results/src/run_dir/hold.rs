@@ -1,4 +1,4 @@
-//! The lock of a run on its directory.
+//! An advisory lock that keeps two runs from writing to the same directory.
 
 use std::fs::{self, File, TryLockError};
 use std::path::Path;
@@ -6,26 +6,28 @@ use std::sync::Arc;
 
 use super::RunDirError;
 
-/// An exclusive lock on a directory, across processes. Released when its last clone is dropped.
+/// An exclusive advisory lock (`flock`) on a directory. The lock is released when the last clone is
+/// dropped.
 #[derive(Debug, Clone)]
-pub struct Hold {
+pub struct DirLock {
     _directory: Option<Arc<File>>,
 }
 
-impl Hold {
-    /// Whether a command is writing this directory.
+impl DirLock {
+    /// Returns `true` if the directory at `path` is currently locked.
     #[must_use]
-    pub fn is_taken(path: &Path) -> bool {
+    pub fn is_locked(path: &Path) -> bool {
         File::open(path).is_ok_and(|directory| {
             matches!(directory.try_lock_shared(), Err(TryLockError::WouldBlock))
         })
     }
 
-    /// Creates the directory if necessary, and locks it.
+    /// Creates the directory if necessary, and locks it without blocking.
     ///
     /// # Errors
-    /// When it cannot be created, or another run holds the lock.
-    pub fn take(path: &Path) -> Result<Self, RunDirError> {
+    ///
+    /// Fails if the directory cannot be created or opened, or if another run holds the lock.
+    pub fn acquire(path: &Path) -> Result<Self, RunDirError> {
         fs::create_dir_all(path).map_err(RunDirError::create(path))?;
         let directory = File::open(path).map_err(RunDirError::read(path))?;
         match directory.try_lock() {
@@ -35,7 +37,7 @@ impl Hold {
             Err(TryLockError::WouldBlock) => Err(RunDirError::InUse {
                 path: path.to_owned(),
             }),
-            // Some file systems have no locks: the run goes on without one.
+            // Some file systems do not support locking. Continue without a lock.
             Err(TryLockError::Error(_)) => Ok(Self { _directory: None }),
         }
     }
@@ -47,15 +49,15 @@ mod tests {
     use crate::RunDir;
 
     #[test]
-    fn a_directory_has_one_run_at_a_time() {
-        let temp = tempfile::tempdir().expect("a directory");
+    fn rejects_concurrent_runs_in_same_directory() {
+        let temp = tempfile::tempdir().expect("create temp dir");
         let path = temp.path().join("run");
-        let first = RunDir::create_at(&path).expect("free");
-        fs::write(path.join("plan.json"), "{}").expect("written");
+        let first = RunDir::create_at(&path).expect("the directory is not locked");
+        fs::write(path.join("plan.json"), "{}").expect("write plan");
         let error = RunDir::create_at(&path).expect_err("in use").to_string();
         assert!(error.contains("another run is writing"), "{error}");
         assert!(path.join("plan.json").exists(), "nothing was changed");
         drop(first);
-        RunDir::create_at(&path).expect("free again");
+        RunDir::create_at(&path).expect("the lock was released");
     }
 }

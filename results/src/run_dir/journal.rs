@@ -1,4 +1,5 @@
-//! `journal.jsonl.zst`: every message and fault, one per line, hashed and compressed.
+//! Reads and writes `journal.jsonl.zst`, which has one line per message event or fault. The journal
+//! is compressed with zstd and hashed with BLAKE3.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -10,58 +11,61 @@ use zstd::stream::write::Encoder;
 use super::history::FLUSH_INTERVAL_NS;
 use super::{JournalLine, RunDirError};
 
-/// Compression level: the fastest ordinary one, because nodes wait for the journal.
-const LEVEL: i32 = 1;
+/// The fastest standard zstd level, because nodes are blocked while the journal is written.
+const COMPRESSION_LEVEL: i32 = 1;
 
 /// Block size in bytes for hashing and compression.
 const BLOCK_BYTES: usize = 64 * 1024;
 
-/// Maximum length of a line in bytes. Nodes write lines of a few megabytes at most.
+/// Maximum length of a line. Legitimate lines are a few megabytes at most.
 const MAX_LINE_BYTES: u64 = 64 << 20;
 
-/// A journal that exceeds both this size in bytes and [`MAX_RATIO`] is refused as a decompression
-/// bomb. Repetitive messages shrink to a hundredth, bombs to a ten-thousandth.
-const MAX_UNPACKED_BYTES: u64 = 1 << 30;
-const MAX_RATIO: u64 = 1000;
+/// A journal that exceeds both this size and [`MAX_COMPRESSION_RATIO`] is rejected as a
+/// decompression bomb. Repetitive messages compress by about 100:1, and bombs by about 10,000:1.
+const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
+const MAX_COMPRESSION_RATIO: u64 = 1000;
 
-/// Writes the journal, in constant memory.
+/// A streaming writer that hashes and compresses the journal in constant memory.
 pub struct JournalWriter {
     path: PathBuf,
     encoder: Encoder<'static, File>,
     hasher: blake3::Hasher,
     block: Vec<u8>,
-    flushed_ns: u64,
+    last_flush_ns: u64,
 }
 
 impl JournalWriter {
     pub(super) fn create(path: &Path) -> Result<Self, RunDirError> {
         let encoder = File::create(path)
-            .and_then(|file| Encoder::new(file, LEVEL))
+            .and_then(|file| Encoder::new(file, COMPRESSION_LEVEL))
             .map_err(RunDirError::create(path))?;
         Ok(Self {
             path: path.to_owned(),
             encoder,
             hasher: blake3::Hasher::new(),
             block: Vec::with_capacity(BLOCK_BYTES + 4096),
-            flushed_ns: 0,
+            last_flush_ns: 0,
         })
     }
 
-    /// Appends a line. It is flushed after at most 200 ms of the run's time, if further lines
-    /// follow.
+    /// Appends a line, and flushes if at least 200 ms have passed on the run's clock since the last
+    /// flush.
     pub fn write(&mut self, line: &JournalLine<'_>) -> Result<(), RunDirError> {
         line.write_to(&mut self.block);
-        self.after_line(line.time)
+        self.maybe_flush(line.time)
     }
 
-    /// Appends a serialized line of this time, including its newline.
-    pub fn write_line(&mut self, time_ns: u64, line: &[u8]) -> Result<(), RunDirError> {
+    /// Appends a line that is already serialized and ends with a newline. `time_ns` is its
+    /// timestamp.
+    pub fn write_raw(&mut self, time_ns: u64, line: &[u8]) -> Result<(), RunDirError> {
         self.block.extend_from_slice(line);
-        self.after_line(time_ns)
+        self.maybe_flush(time_ns)
     }
 
-    /// Writes the buffer to the file, so that it survives a kill. Costs some compression: meant for
-    /// faults and quiet moments, not for every line.
+    /// Flushes the buffer to the file, so that the data survives if the process is killed.
+    ///
+    /// Flushing worsens compression, so call this on faults or when idle rather than after every
+    /// line.
     pub fn flush(&mut self) -> Result<(), RunDirError> {
         self.compress_block()
             .and_then(|()| self.encoder.flush())
@@ -73,12 +77,12 @@ impl JournalWriter {
         self.compress_block()
             .and_then(|()| self.encoder.do_finish())
             .map_err(RunDirError::write(&self.path))?;
-        Ok(hash_text(&self.hasher))
+        Ok(format_hash(&self.hasher))
     }
 
-    fn after_line(&mut self, time_ns: u64) -> Result<(), RunDirError> {
-        if time_ns.saturating_sub(self.flushed_ns) >= FLUSH_INTERVAL_NS {
-            self.flushed_ns = time_ns;
+    fn maybe_flush(&mut self, time_ns: u64) -> Result<(), RunDirError> {
+        if time_ns.saturating_sub(self.last_flush_ns) >= FLUSH_INTERVAL_NS {
+            self.last_flush_ns = time_ns;
             return self.flush();
         }
         if self.block.len() >= BLOCK_BYTES {
@@ -90,16 +94,16 @@ impl JournalWriter {
 
     fn compress_block(&mut self) -> io::Result<()> {
         self.hasher.update(&self.block);
-        let written = self.encoder.write_all(&self.block);
+        let result = self.encoder.write_all(&self.block);
         self.block.clear();
-        // Frees the memory of a line of megabytes.
+        // Release the extra memory if a very long line grew the buffer.
         self.block.shrink_to(2 * BLOCK_BYTES);
-        written
+        result
     }
 }
 
 impl Drop for JournalWriter {
-    /// Writes the remaining lines if the journal was not finished, after a panic or an error.
+    /// Flushes the buffered lines if a panic or an error prevented the call to `finish`.
     fn drop(&mut self) {
         if !self.block.is_empty() {
             let _ = self.flush();
@@ -115,36 +119,36 @@ impl std::fmt::Debug for JournalWriter {
     }
 }
 
-/// Decompresses a journal, but refuses decompression bombs.
-struct Unpacked {
+/// A zstd decoder that rejects decompression bombs.
+struct BoundedDecoder {
     decoder: Decoder<'static, BufReader<File>>,
-    packed_bytes: u64,
-    unpacked_bytes: u64,
+    compressed_bytes: u64,
+    decompressed_bytes: u64,
 }
 
-impl Unpacked {
+impl BoundedDecoder {
     fn open(path: &Path) -> io::Result<Self> {
-        let file = super::open_regular(path, super::MAX_RECORD_BYTES)?;
+        let file = super::open_regular_file(path, super::MAX_RECORD_BYTES)?;
         Ok(Self {
-            packed_bytes: file.metadata()?.len(),
+            compressed_bytes: file.metadata()?.len(),
             decoder: Decoder::new(file)?,
-            unpacked_bytes: 0,
+            decompressed_bytes: 0,
         })
     }
 }
 
-impl Read for Unpacked {
+impl Read for BoundedDecoder {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.decoder.read(buffer)?;
-        self.unpacked_bytes += read as u64;
-        let is_bomb = self.unpacked_bytes > MAX_UNPACKED_BYTES
-            && self.unpacked_bytes / MAX_RATIO > self.packed_bytes;
+        self.decompressed_bytes += read as u64;
+        let is_bomb = self.decompressed_bytes > MAX_DECOMPRESSED_BYTES
+            && self.decompressed_bytes / MAX_COMPRESSION_RATIO > self.compressed_bytes;
         match is_bomb {
             true => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!(
                     "its {} bytes decompress to an implausibly large size",
-                    self.packed_bytes
+                    self.compressed_bytes
                 ),
             )),
             false => Ok(read),
@@ -155,31 +159,31 @@ impl Read for Unpacked {
 /// Reads a journal line by line, up to its last complete line.
 pub struct JournalReader {
     path: PathBuf,
-    lines: BufReader<Unpacked>,
+    reader: BufReader<BoundedDecoder>,
     line: Vec<u8>,
     truncated: bool,
 }
 
 impl JournalReader {
     pub(super) fn open(path: &Path) -> Result<Self, RunDirError> {
-        let unpacked = Unpacked::open(path).map_err(RunDirError::read(path))?;
-        let lines = BufReader::with_capacity(BLOCK_BYTES, unpacked);
+        let decoder = BoundedDecoder::open(path).map_err(RunDirError::read(path))?;
+        let reader = BufReader::with_capacity(BLOCK_BYTES, decoder);
         Ok(Self {
             path: path.to_owned(),
-            lines,
+            reader,
             line: Vec::new(),
             truncated: false,
         })
     }
 
-    /// The next line's bytes without the newline, or `None` at the end.
+    /// Returns the next line without its newline, or `None` at the end of the journal.
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, RunDirError> {
         self.line.clear();
-        let mut bounded = (&mut self.lines).take(MAX_LINE_BYTES);
+        let mut bounded = (&mut self.reader).take(MAX_LINE_BYTES);
         match bounded.read_until(b'\n', &mut self.line) {
             Ok(_) if bounded.limit() == 0 => {
-                let what = format!("it contains a line longer than {MAX_LINE_BYTES} bytes");
-                let error = io::Error::new(io::ErrorKind::InvalidData, what);
+                let message = format!("it contains a line longer than {MAX_LINE_BYTES} bytes");
+                let error = io::Error::new(io::ErrorKind::InvalidData, message);
                 return Err(RunDirError::read(&self.path)(error));
             }
             Ok(_) => {}
@@ -192,13 +196,14 @@ impl JournalReader {
         Ok(self.line.strip_suffix(b"\n"))
     }
 
-    /// The line that was read last, if there was one.
+    /// Returns the line from the most recent call to `next_line`, if that call produced one.
     #[must_use]
     pub fn last_line(&self) -> Option<&[u8]> {
         self.line.strip_suffix(b"\n")
     }
 
-    /// Whether the journal is truncated, as after a kill. Known once all lines are read.
+    /// Returns `true` if the journal ends abruptly, for example because the run was killed.
+    /// Meaningful only after all lines have been read.
     #[must_use]
     pub fn is_truncated(&self) -> bool {
         self.truncated
@@ -213,19 +218,19 @@ impl std::fmt::Debug for JournalReader {
     }
 }
 
-/// The hash of a journal's uncompressed bytes, `blake3:...`. A truncated journal is hashed up to
-/// its end.
-pub fn hash_of_journal(path: &Path) -> Result<String, RunDirError> {
+/// Computes the hash of a journal's uncompressed bytes, as `blake3:...`. A truncated journal is
+/// hashed as far as it can be decompressed.
+pub fn hash_journal(path: &Path) -> Result<String, RunDirError> {
     let read = || -> io::Result<String> {
-        let mut unpacked = Unpacked::open(path)?;
+        let mut decoder = BoundedDecoder::open(path)?;
         let mut hasher = blake3::Hasher::new();
         let mut block = vec![0; BLOCK_BYTES];
         loop {
-            match unpacked.read(&mut block) {
-                Ok(0) => return Ok(hash_text(&hasher)),
+            match decoder.read(&mut block) {
+                Ok(0) => return Ok(format_hash(&hasher)),
                 Ok(n) => hasher.update(&block[..n]),
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                    return Ok(hash_text(&hasher));
+                    return Ok(format_hash(&hasher));
                 }
                 Err(error) => return Err(error),
             };
@@ -234,6 +239,6 @@ pub fn hash_of_journal(path: &Path) -> Result<String, RunDirError> {
     read().map_err(RunDirError::read(path))
 }
 
-fn hash_text(hasher: &blake3::Hasher) -> String {
+fn format_hash(hasher: &blake3::Hasher) -> String {
     format!("blake3:{}", hasher.finalize().to_hex())
 }

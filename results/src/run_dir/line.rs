@@ -1,4 +1,4 @@
-//! The lines of the journal.
+//! The format of a journal line, and its serialization.
 
 use std::borrow::Cow;
 use std::io::Write;
@@ -6,7 +6,7 @@ use std::io::Write;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-/// The type of a journal line.
+/// The kind of event that a journal line records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum JournalEvent {
@@ -16,16 +16,16 @@ pub enum JournalEvent {
     Deliver,
     /// A message was lost.
     Drop,
-    /// The nemesis began or ended a fault.
+    /// The nemesis started or stopped a fault.
     Fault,
-    /// A node changed its state or caused a problem.
+    /// A node changed state or misbehaved.
     Node,
 }
 
 impl JournalEvent {
-    /// Its name in the journal.
+    /// Returns the name of the event as it appears in the journal.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Send => "send",
             Self::Deliver => "deliver",
@@ -38,16 +38,17 @@ impl JournalEvent {
 
 /// One line of the journal. Fields that do not apply are omitted.
 ///
-/// All lines of a message have `id`, `src` and `dest`; only `send` has its body. For faults and
-/// nodes, `why` is a sentence and `body` the same as data; `src` is the node's id.
+/// Every message event has `id`, `src` and `dest`, but only `send` includes the body. For fault and
+/// node events, `why` is a human-readable description and `body` holds the same information as
+/// JSON. For node events, `src` is the node's ID.
 #[derive(Debug, Clone, Deserialize)]
 pub struct JournalLine<'a> {
-    /// When, in nanoseconds since the run began.
+    /// The time of the event, in nanoseconds since the start of the run.
     pub time: u64,
-    /// The message's number in the run.
+    /// The message ID, which is unique within the run.
     #[serde(default)]
     pub id: Option<u64>,
-    /// What happened.
+    /// The kind of event.
     pub event: JournalEvent,
     /// The sender of the message, or the node concerned.
     #[serde(default, borrow)]
@@ -55,16 +56,17 @@ pub struct JournalLine<'a> {
     /// The receiver of the message.
     #[serde(default, borrow)]
     pub dest: Option<Cow<'a, str>>,
-    /// The message's body byte for byte, or details.
+    /// The verbatim message body, or the details of a fault or node event.
     #[serde(default, borrow)]
     pub body: Option<&'a RawValue>,
-    /// The reason, or a description.
+    /// The reason why a message was dropped, or a description of the event.
     #[serde(default, borrow)]
     pub why: Option<Cow<'a, str>>,
 }
 
 impl<'a> JournalLine<'a> {
-    /// A line without anything optional.
+    /// Creates a line with all optional fields unset. `time` is in nanoseconds since the start of
+    /// the run.
     #[must_use]
     pub fn new(time: u64, event: JournalEvent) -> Self {
         Self {
@@ -78,32 +80,34 @@ impl<'a> JournalLine<'a> {
         }
     }
 
-    /// Reads a line.
+    /// Parses a line, borrowing strings from the input where possible.
     pub fn parse(line: &'a [u8]) -> Result<Self, serde_json::Error> {
         serde_json::from_slice(line)
     }
 
-    /// Appends the line and its newline. Serialized by hand for speed: each message has two lines.
+    /// Appends the line to `out` as JSON, followed by a newline. The serializer is hand-written for
+    /// speed, because every message produces two lines.
     pub fn write_to(&self, out: &mut Vec<u8>) {
-        put_number(out, "{\"time\":", self.time);
+        write_number_field(out, "{\"time\":", self.time);
         if let Some(id) = self.id {
-            put_number(out, ",\"id\":", id);
+            write_number_field(out, ",\"id\":", id);
         }
         out.extend_from_slice(b",\"event\":\"");
-        out.extend_from_slice(self.event.word().as_bytes());
+        out.extend_from_slice(self.event.as_str().as_bytes());
         out.push(b'"');
-        put_text(out, ",\"src\":", self.src.as_deref());
-        put_text(out, ",\"dest\":", self.dest.as_deref());
+        write_string_field(out, ",\"src\":", self.src.as_deref());
+        write_string_field(out, ",\"dest\":", self.dest.as_deref());
         if let Some(body) = self.body {
             out.extend_from_slice(b",\"body\":");
-            put_raw(out, body.get());
+            write_raw_json(out, body.get());
         }
-        put_text(out, ",\"why\":", self.why.as_deref());
+        write_string_field(out, ",\"why\":", self.why.as_deref());
         out.extend_from_slice(b"}\n");
     }
 
-    /// The message id of a line, without parsing the rest.
-    pub(crate) fn message_id_of(line: &[u8]) -> Option<u64> {
+    /// Extracts the message ID from a serialized line without parsing all of it. Relies on the
+    /// field order of `write_to`.
+    pub(crate) fn peek_message_id(line: &[u8]) -> Option<u64> {
         let rest = line.strip_prefix(b"{\"time\":")?;
         let comma = rest.iter().position(|b| !b.is_ascii_digit())?;
         let digits = rest[comma..].strip_prefix(b",\"id\":")?;
@@ -112,18 +116,18 @@ impl<'a> JournalLine<'a> {
     }
 }
 
-fn put_number(out: &mut Vec<u8>, name: &str, number: u64) {
+fn write_number_field(out: &mut Vec<u8>, name: &str, number: u64) {
     out.extend_from_slice(name.as_bytes());
     // Writing to a vector cannot fail.
     let _ = write!(out, "{number}");
 }
 
-fn put_text(out: &mut Vec<u8>, name: &str, text: Option<&str>) {
+fn write_string_field(out: &mut Vec<u8>, name: &str, text: Option<&str>) {
     let Some(text) = text else { return };
     out.extend_from_slice(name.as_bytes());
     let needs_escape = |b: u8| b < 0x20 || b == b'"' || b == b'\\';
     if text.bytes().any(needs_escape) {
-        // Text is always serialisable.
+        // Serializing a string to a vector cannot fail.
         let _ = serde_json::to_writer(out, text);
     } else {
         out.push(b'"');
@@ -132,9 +136,9 @@ fn put_text(out: &mut Vec<u8>, name: &str, text: Option<&str>) {
     }
 }
 
-/// Appends JSON text, with spaces for newlines so that it stays on one line. JSON allows newlines
-/// only between tokens.
-fn put_raw(out: &mut Vec<u8>, json: &str) {
+/// Appends raw JSON, replacing newlines with spaces to keep it on one line. This preserves the
+/// meaning, because JSON allows newlines only between tokens.
+fn write_raw_json(out: &mut Vec<u8>, json: &str) {
     let start = out.len();
     out.extend_from_slice(json.as_bytes());
     if out[start..].contains(&b'\n') {
@@ -151,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_reads_as_it_was_written() {
+    fn line_round_trips() {
         let body = RawValue::from_string("{\"a\":1.0,\n\"b\": 9007199254740993}".to_owned())
             .expect("JSON");
         let line = JournalLine {
@@ -164,27 +168,27 @@ mod tests {
         };
         let mut bytes = Vec::new();
         line.write_to(&mut bytes);
-        let text = std::str::from_utf8(&bytes).expect("text");
+        let text = std::str::from_utf8(&bytes).expect("valid UTF-8");
         assert_eq!(
             text,
             "{\"time\":12,\"id\":7,\"event\":\"send\",\"src\":\"n\\\"0\\u0001\",\"dest\":\"ü\",\
              \"body\":{\"a\":1.0, \"b\": 9007199254740993},\"why\":\"lost\"}\n"
         );
-        let back = JournalLine::parse(&bytes).expect("a line");
+        let parsed = JournalLine::parse(&bytes).expect("valid journal line");
         assert_eq!(
-            (back.time, back.id, back.event),
+            (parsed.time, parsed.id, parsed.event),
             (12, Some(7), JournalEvent::Send)
         );
-        assert_eq!(back.src.as_deref(), Some("n\"0\u{1}"));
+        assert_eq!(parsed.src.as_deref(), Some("n\"0\u{1}"));
         assert_eq!(
-            back.body.map(RawValue::get),
+            parsed.body.map(RawValue::get),
             Some("{\"a\":1.0, \"b\": 9007199254740993}")
         );
-        assert_eq!(JournalLine::message_id_of(&bytes), Some(7));
+        assert_eq!(JournalLine::peek_message_id(&bytes), Some(7));
     }
 
     #[test]
-    fn a_fault_has_no_message() {
+    fn fault_line_omits_message_fields() {
         let mut bytes = Vec::new();
         let line = JournalLine {
             why: Some("partition: n0 | n1 n2".into()),
@@ -195,6 +199,6 @@ mod tests {
             bytes,
             b"{\"time\":5,\"event\":\"fault\",\"why\":\"partition: n0 | n1 n2\"}\n"
         );
-        assert_eq!(JournalLine::message_id_of(&bytes), None);
+        assert_eq!(JournalLine::peek_message_id(&bytes), None);
     }
 }

@@ -1,4 +1,5 @@
-//! Quotes the operations and messages of anomalies, in one pass over history and journal each.
+//! Collects the operations and messages that anomalies refer to, in one pass over the history and
+//! one over the journal.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,109 +10,117 @@ use serde_json::Value;
 
 use super::excerpt::stderr_excerpt;
 use super::{JournalLine, RunDir, RunDirError};
-use crate::document::{Evidence, QuotedEnd, QuotedMessage, QuotedOp, QuotedStep, VerdictDocument};
-use crate::quote::shorten;
+use crate::document::{
+    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, VerdictDocument,
+};
+use crate::quote::truncate_middle;
 
 /// Maximum length of a quoted body or value, in characters.
-const QUOTE_CHARS: usize = 200;
+const MAX_QUOTE_CHARS: usize = 200;
 
-/// Maximum number of anomalies quoted per check, and of operations per anomaly. Messages have twice
-/// that limit. An anomaly may refer to thousands.
+/// Maximum number of anomalies quoted per check.
 const MAX_ANOMALIES: usize = 5;
+/// Maximum number of operations quoted per anomaly, which may refer to thousands. The limit for
+/// messages is twice as high.
 const MAX_OPS: usize = 12;
 
-/// The operations and messages to quote.
+/// The operations and messages to look up as evidence.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Wanted {
-    /// Operations, by the index of their invocation.
+pub struct EvidenceQuery {
+    /// The history indices of the operations' invocations.
     pub ops: BTreeSet<u64>,
-    /// Messages, by id.
+    /// The message IDs.
     pub messages: BTreeSet<u64>,
-    /// The anomaly at whose moment stderr is quoted.
-    pub first: Option<Anomaly>,
+    /// The anomaly for which a stderr excerpt is extracted.
+    pub primary_anomaly: Option<Anomaly>,
 }
 
-impl Wanted {
-    /// The operations and messages of these checks' anomalies, limited in number.
+impl EvidenceQuery {
+    /// Selects a bounded number of operations and messages from the anomalies of the checks that
+    /// did not pass.
     #[must_use]
-    pub fn by(checks: &[CheckResult]) -> Self {
-        let at_fault = VerdictDocument::at_fault(checks);
-        let mut wanted = Self {
-            first: at_fault.and_then(|check| check.anomalies.first().cloned()),
+    pub fn from_checks(checks: &[CheckResult]) -> Self {
+        let primary = VerdictDocument::primary_failure(checks);
+        let mut query = Self {
+            primary_anomaly: primary.and_then(|check| check.anomalies.first().cloned()),
             ..Self::default()
         };
         let failed = checks
             .iter()
             .filter(|check| check.verdict != Verdict::Valid);
         for anomaly in failed.flat_map(|check| check.anomalies.iter().take(MAX_ANOMALIES)) {
-            wanted.ops.extend(anomaly.ops.iter().take(MAX_OPS));
-            wanted
+            query.ops.extend(anomaly.ops.iter().take(MAX_OPS));
+            query
                 .messages
                 .extend(anomaly.messages.iter().take(2 * MAX_OPS));
         }
-        wanted
+        query
     }
 
-    /// Whether there is nothing to quote.
+    /// Returns `true` if no operation or message is requested.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty() && self.messages.is_empty()
     }
 }
 
-/// See [`RunDir::quote`].
-pub(super) fn quote(dir: &RunDir, wanted: &Wanted) -> Result<Evidence, RunDirError> {
-    let ops = quote_ops(dir, wanted)?;
-    let mut ids = wanted.messages.clone();
+/// Implements [`RunDir::collect_evidence`].
+pub(super) fn collect_evidence(
+    dir: &RunDir,
+    query: &EvidenceQuery,
+) -> Result<Evidence, RunDirError> {
+    let ops = collect_ops(dir, query)?;
+    let mut ids = query.messages.clone();
     for op in &ops {
         ids.extend(op.message);
         ids.extend(op.end.as_ref().and_then(|end| end.message));
     }
-    let messages = quote_messages(dir, &ids)?;
+    let messages = collect_messages(dir, &ids)?;
     let mut evidence = Evidence {
         ops,
         messages,
         stderr: None,
     };
-    if let Some(anomaly) = &wanted.first {
+    if let Some(anomaly) = &query.primary_anomaly {
         evidence.stderr = stderr_excerpt(dir, anomaly, &evidence);
     }
     Ok(evidence)
 }
 
-/// The fields that decide whether a line of the history is wanted.
+/// The fields of a history line that are needed to decide whether to parse all of it.
 #[derive(Deserialize)]
-struct Head {
+struct LineHeader {
     index: u64,
     process: u64,
     #[serde(rename = "type")]
     kind: EventKind,
 }
 
-fn quote_ops(dir: &RunDir, wanted: &Wanted) -> Result<Vec<QuotedOp>, RunDirError> {
-    let mut ops: Vec<QuotedOp> = Vec::new();
-    // A process has one open operation at a time, to which its next completion belongs.
-    let mut open: BTreeMap<u64, usize> = BTreeMap::new();
-    if wanted.ops.is_empty() {
+fn collect_ops(dir: &RunDir, query: &EvidenceQuery) -> Result<Vec<EvidenceOp>, RunDirError> {
+    let mut ops: Vec<EvidenceOp> = Vec::new();
+    // Maps each process to the index in `ops` of its pending operation. A process has at most one,
+    // so its next completion belongs to that operation.
+    let mut pending: BTreeMap<u64, usize> = BTreeMap::new();
+    if query.ops.is_empty() {
         return Ok(ops);
     }
     let mut history = dir.read_history()?;
-    while ops.len() < wanted.ops.len() || !open.is_empty() {
+    while ops.len() < query.ops.len() || !pending.is_empty() {
         let Some(bytes) = history.next_line()? else {
             break;
         };
         // Lines that cannot be parsed are skipped.
-        let Ok(head) = serde_json::from_slice::<Head>(bytes) else {
+        let Ok(header) = serde_json::from_slice::<LineHeader>(bytes) else {
             continue;
         };
-        let is_invocation = head.kind == EventKind::Invoke;
-        if is_invocation && !wanted.ops.contains(&head.index) {
+        let is_invocation = header.kind == EventKind::Invoke;
+        if is_invocation && !query.ops.contains(&header.index) {
             continue;
         }
         let completed = if is_invocation {
             None
         } else {
-            open.remove(&head.process)
+            pending.remove(&header.process)
         };
         if !is_invocation && completed.is_none() {
             continue;
@@ -120,46 +129,46 @@ fn quote_ops(dir: &RunDir, wanted: &Wanted) -> Result<Vec<QuotedOp>, RunDirError
             continue;
         };
         match completed.and_then(|position| ops.get_mut(position)) {
-            Some(op) => op.end = Some(quoted_end(&line)),
+            Some(op) => op.end = Some(quote_completion(&line)),
             None => {
-                open.insert(head.process, ops.len());
-                ops.push(quoted_op(line));
+                pending.insert(header.process, ops.len());
+                ops.push(quote_invocation(line));
             }
         }
     }
     Ok(ops)
 }
 
-fn quoted_op(line: HistoryLine) -> QuotedOp {
-    QuotedOp {
+fn quote_invocation(line: HistoryLine) -> EvidenceOp {
+    EvidenceOp {
         index: line.index,
         time: line.time,
         process: line.process,
         node: line.node,
         f: line.f,
-        key: line.key.as_ref().map(quoted_value),
-        value: quoted_value(&line.value),
+        key: line.key.as_ref().map(quote_value),
+        value: quote_value(&line.value),
         message: line.message,
         is_final: line.is_final,
         end: None,
     }
 }
 
-fn quoted_end(line: &HistoryLine) -> QuotedEnd {
-    QuotedEnd {
+fn quote_completion(line: &HistoryLine) -> EvidenceCompletion {
+    EvidenceCompletion {
         time: line.time,
         kind: line.kind,
-        value: quoted_value(&line.value),
+        value: quote_value(&line.value),
         message: line.message,
-        error: line.error.as_ref().map(quoted_error),
+        error: line.error.as_ref().map(quote_error),
     }
 }
 
-fn quoted_value(value: &Value) -> String {
-    shorten(&value.to_string(), QUOTE_CHARS)
+fn quote_value(value: &Value) -> String {
+    truncate_middle(&value.to_string(), MAX_QUOTE_CHARS)
 }
 
-fn quoted_error(error: &OpError) -> String {
+fn quote_error(error: &OpError) -> String {
     let name = match error.code {
         Some(code) => format!("error {code} ({})", error.name),
         None => error.name.clone(),
@@ -171,32 +180,35 @@ fn quoted_error(error: &OpError) -> String {
     } else {
         format!("{name}: {}", error.text)
     };
-    shorten(&text, QUOTE_CHARS)
+    truncate_middle(&text, MAX_QUOTE_CHARS)
 }
 
-fn quote_messages(dir: &RunDir, ids: &BTreeSet<u64>) -> Result<Vec<QuotedMessage>, RunDirError> {
-    let mut found: BTreeMap<u64, QuotedMessage> = BTreeMap::new();
+fn collect_messages(
+    dir: &RunDir,
+    ids: &BTreeSet<u64>,
+) -> Result<Vec<EvidenceMessage>, RunDirError> {
+    let mut messages: BTreeMap<u64, EvidenceMessage> = BTreeMap::new();
     if ids.is_empty() {
         return Ok(Vec::new());
     }
-    // To the end: a message may be delivered late, or twice.
+    // Scan the whole journal, because a message may be delivered late or more than once.
     let mut journal = dir.read_journal()?;
     while let Some(bytes) = journal.next_line()? {
-        let Some(id) = JournalLine::message_id_of(bytes) else {
+        let Some(id) = JournalLine::peek_message_id(bytes) else {
             continue;
         };
         if !ids.contains(&id) {
             continue;
         }
         if let Ok(line) = JournalLine::parse(bytes) {
-            add_step(&mut found, id, &line);
+            add_step(&mut messages, id, &line);
         }
     }
-    Ok(found.into_values().collect())
+    Ok(messages.into_values().collect())
 }
 
-fn add_step(found: &mut BTreeMap<u64, QuotedMessage>, id: u64, line: &JournalLine<'_>) {
-    let message = found.entry(id).or_insert_with(|| QuotedMessage {
+fn add_step(messages: &mut BTreeMap<u64, EvidenceMessage>, id: u64, line: &JournalLine<'_>) {
+    let message = messages.entry(id).or_insert_with(|| EvidenceMessage {
         id,
         src: line.src.as_deref().unwrap_or_default().to_owned(),
         dest: line.dest.as_deref().unwrap_or_default().to_owned(),
@@ -204,11 +216,11 @@ fn add_step(found: &mut BTreeMap<u64, QuotedMessage>, id: u64, line: &JournalLin
         steps: Vec::new(),
     });
     if let Some(body) = line.body {
-        message.body = shorten(body.get(), QUOTE_CHARS);
+        message.body = truncate_middle(body.get(), MAX_QUOTE_CHARS);
     }
-    message.steps.push(QuotedStep {
+    message.steps.push(EvidenceEvent {
         time: line.time,
-        event: line.event.word().to_owned(),
+        event: line.event.as_str().to_owned(),
         why: line.why.as_deref().map(str::to_owned),
     });
 }

@@ -1,7 +1,11 @@
-//! The run directory. It stays usable after a kill at any moment.
+//! The directory that stores the files of a run. It stays readable if the harness is killed at any
+//! point.
 //!
-//! Order of writing: `plan.json` and `environment.json` before the start, `history.jsonl`,
-//! `journal.jsonl.zst` and `nodes/` during the run, and last, atomically, `verdict.json`.
+//! Files are written in this order:
+//!
+//! 1. `plan.json` and `environment.json`, before the run starts.
+//! 2. `history.jsonl`, `journal.jsonl.zst` and `nodes/`, during the run.
+//! 3. `verdict.json`, atomically, after the run.
 
 mod error;
 mod excerpt;
@@ -22,230 +26,246 @@ use serde::Serialize;
 pub use error::RunDirError;
 pub(crate) use files::MAX_RECORD_BYTES;
 use files::read_text;
-pub use files::{open_regular, read_json, write_atomically, write_json};
+pub use files::{open_regular_file, read_json, write_atomically, write_json};
 pub use history::{HistoryReader, HistoryWriter};
-pub use hold::Hold;
-pub use journal::{JournalReader, JournalWriter, hash_of_journal};
+pub use hold::DirLock;
+pub use journal::{JournalReader, JournalWriter, hash_journal};
 pub use line::{JournalEvent, JournalLine};
-pub use lookup::Wanted;
+pub use lookup::EvidenceQuery;
 pub(crate) use place::RUN_FILES;
-pub use tail::tail_of;
-pub use tree::{make_ours, remove_tree};
+pub use tail::read_tail;
+pub use tree::{make_writable, remove_tree};
 
 use crate::document::{EnvironmentDocument, Evidence, VerdictDocument};
 
-/// File name of the plan: everything that was decided before the start.
-pub const PLAN: &str = "plan.json";
-/// File name of the environment.
-pub const ENVIRONMENT: &str = "environment.json";
+/// File name of the plan, which holds everything that is decided before the run starts.
+pub const PLAN_FILE: &str = "plan.json";
+/// File name of the document that describes the machine and the software versions.
+pub const ENVIRONMENT_FILE: &str = "environment.json";
 /// File name of the history: every invocation and completion.
-pub const HISTORY: &str = "history.jsonl";
+pub const HISTORY_FILE: &str = "history.jsonl";
 /// File name of the journal: every message and fault.
-pub const JOURNAL: &str = "journal.jsonl.zst";
+pub const JOURNAL_FILE: &str = "journal.jsonl.zst";
 /// File name of the verdict.
-pub const VERDICT: &str = "verdict.json";
+pub const VERDICT_FILE: &str = "verdict.json";
 /// File name of the HTML report.
-pub const REPORT: &str = "report.html";
-/// File name of the record of how a run was shrunk to this one.
-pub const SHRINK: &str = "shrink.json";
-/// Directory name of the files of all nodes.
-pub const NODES: &str = "nodes";
-/// File name of the scenario of a cluster, as it was run.
-pub const SCENARIO: &str = "scenario.toml";
-/// The file that describes the workload, if it is not part of Splitbrain.
-pub const WORKLOAD: &str = "workload.toml";
-/// Directory name of the copies of a cluster's programs.
-pub const PROGRAMS: &str = "programs";
+pub const REPORT_FILE: &str = "report.html";
+/// File name of the shrink log, which records how a larger run was reduced to this one.
+pub const SHRINK_FILE: &str = "shrink.json";
+/// Name of the directory that holds the nodes' working directories and stderr logs.
+pub const NODES_DIR: &str = "nodes";
+/// File name of the copy of the scenario, in a cluster run.
+pub const SCENARIO_FILE: &str = "scenario.toml";
+/// File name of the copy of a custom workload. Runs of built-in workloads do not have one.
+pub const WORKLOAD_FILE: &str = "workload.toml";
+/// Name of the directory that holds copies of the programs, in a cluster run.
+pub const PROGRAMS_DIR: &str = "programs";
 
-/// The directory of one run.
+/// A handle to the directory that stores the files of one run.
 #[derive(Debug, Clone)]
 pub struct RunDir {
     path: PathBuf,
-    /// The lock against other runs, while it is written.
-    _hold: Option<Hold>,
+    /// Keeps other runs from writing to the directory. `None` if it was opened for reading.
+    _lock: Option<DirLock>,
 }
 
 impl RunDir {
-    /// Creates `<root>/<workload>/<time>-<seed>` for a run that starts now, and points
-    /// `<root>/latest` to it. The name gets a numeric suffix if it exists.
+    /// Creates and locks `<root>/<workload>/<time>-<seed>`, and points `<root>/latest` to it.
+    ///
+    /// A numeric suffix is appended if the directory already exists.
     pub fn create(
         root: &Path,
         workload: &str,
         now: &jiff::Zoned,
         seed: &str,
     ) -> Result<Self, RunDirError> {
-        let path = place::make_unique(root, workload, now, seed)?;
-        place::point_latest(root, &path);
+        let path = place::create_unique_dir(root, workload, now, seed)?;
+        place::update_latest_link(root, &path);
         Ok(Self {
-            _hold: Some(Hold::take(&path)?),
+            _lock: Some(DirLock::acquire(&path)?),
             path,
         })
     }
 
-    /// Points `<root>/latest` to a run of a suite, whose directory is below that of the suite.
-    /// Errors are ignored: the link is a convenience.
-    pub fn point_latest(root: &Path, run: &Path) {
-        place::point_latest(root, run);
+    /// Points the symlink `<root>/latest` to `run`, which must be below `root`.
+    ///
+    /// Suites use this for their runs, which are nested in the suite's directory. Errors are
+    /// ignored, because the link is only a convenience.
+    pub fn update_latest_link(root: &Path, run: &Path) {
+        place::update_latest_link(root, run);
     }
 
-    /// Creates a run directory at this path. An existing one must be empty or hold only an earlier
-    /// run, which is removed. One that another run is writing is refused.
+    /// Creates and locks a run directory at `path`, removing the files of any earlier run.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the directory contains other files, if another run is writing to it, or on an I/O
+    /// error.
     pub fn create_at(path: &Path) -> Result<Self, RunDirError> {
-        let hold = Hold::take(path)?;
-        place::make_fresh(path)?;
+        let lock = DirLock::acquire(path)?;
+        place::remove_previous_run(path)?;
         Ok(Self {
             path: path.to_owned(),
-            _hold: Some(hold),
+            _lock: Some(lock),
         })
     }
 
-    /// Opens the directory of an earlier run, complete or not.
+    /// Opens the directory of an earlier run, which may be incomplete.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the directory has no `plan.json`.
     pub fn open(path: &Path) -> Result<Self, RunDirError> {
-        if path.join(PLAN).is_file() {
+        if path.join(PLAN_FILE).is_file() {
             Ok(Self {
                 path: path.to_owned(),
-                _hold: None,
+                _lock: None,
             })
         } else {
-            Err(RunDirError::NoRun {
+            Err(RunDirError::NotARunDir {
                 path: path.to_owned(),
             })
         }
     }
 
-    /// Its path.
+    /// Returns the path of the directory.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Creates a node's working directory, which outlives the node, and returns its path.
-    pub fn make_node_dir(&self, id: &str) -> Result<PathBuf, RunDirError> {
-        let path = self.path.join(NODES).join(id);
+    pub fn create_node_dir(&self, id: &str) -> Result<PathBuf, RunDirError> {
+        let path = self.path.join(NODES_DIR).join(id);
         std::fs::create_dir_all(&path).map_err(RunDirError::create(&path))?;
         Ok(path)
     }
 
-    /// The path of a node's stderr. Its directory exists after [`Self::make_node_dir`].
+    /// Returns the path of a node's stderr log. Its parent directory is created by
+    /// [`Self::create_node_dir`].
     #[must_use]
     pub fn stderr_path(&self, id: &str) -> PathBuf {
-        self.path.join(Self::stderr_name(id))
+        self.path.join(Self::relative_stderr_path(id))
     }
 
-    /// The same, relative to the run directory, for documents.
+    /// Returns the path of a node's stderr log relative to the run directory, for use in documents.
     #[must_use]
-    pub fn stderr_name(id: &str) -> String {
-        format!("{NODES}/{id}.stderr.log")
+    pub fn relative_stderr_path(id: &str) -> String {
+        format!("{NODES_DIR}/{id}.stderr.log")
     }
 
-    /// The last lines of a node's stderr; none if there is no such file.
+    /// Returns the last `lines` lines of a node's stderr log, or an empty vector if it cannot be
+    /// read.
     #[must_use]
     pub fn stderr_tail(&self, id: &str, lines: usize) -> Vec<String> {
-        tail_of(&self.stderr_path(id), lines).unwrap_or_default()
+        read_tail(&self.stderr_path(id), lines).unwrap_or_default()
     }
 
-    /// Writes the plan. This must precede the start of any program.
+    /// Writes the plan. Must be called before any program is started.
     pub fn write_plan(&self, plan: &impl Serialize) -> Result<(), RunDirError> {
-        write_json(&self.path.join(PLAN), plan)
+        write_json(&self.path.join(PLAN_FILE), plan)
     }
 
-    /// Writes the file of a scenario or a workload ([`SCENARIO`], [`WORKLOAD`]), as it is run.
+    /// Stores a copy of the scenario or workload file under `name` ([`SCENARIO_FILE`] or
+    /// [`WORKLOAD_FILE`]).
     pub fn write_file(&self, name: &str, text: &str) -> Result<(), RunDirError> {
         let path = self.path.join(name);
         std::fs::write(&path, text).map_err(RunDirError::write(&path))
     }
 
-    /// The plan's text.
+    /// Reads the plan as unparsed JSON.
     pub fn read_plan(&self) -> Result<String, RunDirError> {
-        read_text(&self.path.join(PLAN))
+        read_text(&self.path.join(PLAN_FILE))
     }
 
     /// Writes the environment of the run.
-    pub fn write_environment(&self, found: &EnvironmentDocument) -> Result<(), RunDirError> {
-        write_json(&self.path.join(ENVIRONMENT), found)
+    pub fn write_environment(&self, environment: &EnvironmentDocument) -> Result<(), RunDirError> {
+        write_json(&self.path.join(ENVIRONMENT_FILE), environment)
     }
 
-    /// Reads the environment of the run; `None` if an earlier version did not write it.
+    /// Reads the environment of the run. Returns `None` for runs from older versions, which did not
+    /// record it.
     pub fn read_environment(&self) -> Result<Option<EnvironmentDocument>, RunDirError> {
-        if !self.path.join(ENVIRONMENT).is_file() {
+        if !self.path.join(ENVIRONMENT_FILE).is_file() {
             return Ok(None);
         }
-        read_json(&self.path.join(ENVIRONMENT)).map(Some)
+        read_json(&self.path.join(ENVIRONMENT_FILE)).map(Some)
     }
 
-    /// The file of the workload, if it is not part of Splitbrain.
+    /// Reads the custom workload file. Returns `None` if the run used a built-in workload.
     pub fn read_workload(&self) -> Result<Option<String>, RunDirError> {
-        if !self.path.join(WORKLOAD).exists() {
+        if !self.path.join(WORKLOAD_FILE).exists() {
             return Ok(None);
         }
-        read_text(&self.path.join(WORKLOAD)).map(Some)
+        read_text(&self.path.join(WORKLOAD_FILE)).map(Some)
     }
 
-    /// Creates the history.
-    pub fn history(&self) -> Result<HistoryWriter, RunDirError> {
-        HistoryWriter::create(&self.path.join(HISTORY))
+    /// Creates the history file and returns a writer for it.
+    pub fn create_history(&self) -> Result<HistoryWriter, RunDirError> {
+        HistoryWriter::create(&self.path.join(HISTORY_FILE))
     }
 
-    /// Creates the journal.
-    pub fn journal(&self) -> Result<JournalWriter, RunDirError> {
-        JournalWriter::create(&self.path.join(JOURNAL))
+    /// Creates the journal file and returns a writer for it.
+    pub fn create_journal(&self) -> Result<JournalWriter, RunDirError> {
+        JournalWriter::create(&self.path.join(JOURNAL_FILE))
     }
 
-    /// Reads the history, as far as it was written.
+    /// Opens the history for reading. It may be incomplete if the run was killed.
     pub fn read_history(&self) -> Result<HistoryReader, RunDirError> {
-        HistoryReader::open(&self.path.join(HISTORY))
+        HistoryReader::open(&self.path.join(HISTORY_FILE))
     }
 
-    /// Reads the journal, as far as it was written.
+    /// Opens the journal for reading. It may be incomplete if the run was killed.
     pub fn read_journal(&self) -> Result<JournalReader, RunDirError> {
-        JournalReader::open(&self.path.join(JOURNAL))
+        JournalReader::open(&self.path.join(JOURNAL_FILE))
     }
 
-    /// Verifies the journal by the hash in the verdict.
+    /// Verifies the journal against the hash in `verdict`.
     ///
     /// # Errors
-    /// When it was changed or cut off, or cannot be read.
-    pub fn check_journal(&self, verdict: &VerdictDocument) -> Result<(), RunDirError> {
-        let path = self.path.join(JOURNAL);
-        // A run whose journal failed has no hash.
+    ///
+    /// Fails if the journal was modified or truncated, or cannot be read.
+    pub fn verify_journal(&self, verdict: &VerdictDocument) -> Result<(), RunDirError> {
+        let path = self.path.join(JOURNAL_FILE);
+        // There is no hash if writing the journal failed.
         if verdict.journal_hash.is_empty() {
             return Ok(());
         }
-        match hash_of_journal(&path) {
+        match hash_journal(&path) {
             Ok(hash) if hash == verdict.journal_hash => Ok(()),
-            // Corrupt compressed data has the kind `Other`.
+            // Decompression errors have the kind `Other`, and count as a modified journal.
             Err(RunDirError::Read { source, .. }) if source.kind() != std::io::ErrorKind::Other => {
                 Err(RunDirError::Read { path, source })
             }
-            _ => Err(RunDirError::Changed { path }),
+            _ => Err(RunDirError::HashMismatch { path }),
         }
     }
 
-    /// Quotes operations and messages from the history and the journal. Both must have been
-    /// flushed.
-    pub fn quote(&self, wanted: &Wanted) -> Result<Evidence, RunDirError> {
-        lookup::quote(self, wanted)
+    /// Looks up the requested operations and messages in the history and the journal. Both files
+    /// must have been flushed.
+    pub fn collect_evidence(&self, query: &EvidenceQuery) -> Result<Evidence, RunDirError> {
+        lookup::collect_evidence(self, query)
     }
 
-    /// Writes the verdict atomically, after everything else.
+    /// Writes the verdict atomically. Call this after the history and the journal are complete.
     pub fn write_verdict(&self, verdict: &VerdictDocument) -> Result<(), RunDirError> {
-        write_json(&self.path.join(VERDICT), verdict)
+        write_json(&self.path.join(VERDICT_FILE), verdict)
     }
 
-    /// Writes how a larger run was shrunk to this one.
-    pub fn write_shrink(&self, document: &impl Serialize) -> Result<(), RunDirError> {
-        write_json(&self.path.join(SHRINK), document)
+    /// Writes the shrink log, which records how a larger run was reduced to this one.
+    pub fn write_shrink_log(&self, document: &impl Serialize) -> Result<(), RunDirError> {
+        write_json(&self.path.join(SHRINK_FILE), document)
     }
 
     /// Reads the verdict.
     pub fn read_verdict(&self) -> Result<VerdictDocument, RunDirError> {
-        read_json(&self.path.join(VERDICT))
+        read_json(&self.path.join(VERDICT_FILE))
     }
 
-    /// Whether there is a verdict; a run that was killed has none.
+    /// Returns `true` if the verdict file exists. A run that was killed has none.
     #[must_use]
     pub fn has_verdict(&self) -> bool {
-        self.path.join(VERDICT).exists()
+        self.path.join(VERDICT_FILE).exists()
     }
 }
 

@@ -1,4 +1,4 @@
-//! The last lines of a text file, without reading all of it.
+//! Reads the last lines of a text file without reading all of it.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
@@ -6,25 +6,25 @@ use std::path::Path;
 use crate::quote;
 
 /// Maximum number of bytes read from the end of a file.
-const TAIL_BYTES: u64 = 16 * 1024;
+const MAX_TAIL_BYTES: u64 = 16 * 1024;
 
 /// Maximum length of a quoted line, in characters.
-const LINE_CHARS: usize = 300;
+const MAX_LINE_CHARS: usize = 300;
 
-/// The last lines of a file, as text, shortened; blank ones are left out.
-pub fn tail_of(path: &Path, lines: usize) -> io::Result<Vec<String>> {
-    let mut file = super::open_regular(path, super::MAX_RECORD_BYTES)?;
+/// Returns up to `lines` non-blank lines from the last 16 KiB of a file. Long lines are shortened.
+pub fn read_tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
+    let mut file = super::open_regular_file(path, super::MAX_RECORD_BYTES)?;
     let len = file.metadata()?.len();
-    file.seek(SeekFrom::Start(len.saturating_sub(TAIL_BYTES)))?;
+    file.seek(SeekFrom::Start(len.saturating_sub(MAX_TAIL_BYTES)))?;
     let mut bytes = Vec::new();
-    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+    file.take(MAX_TAIL_BYTES).read_to_end(&mut bytes)?;
     let mut last: Vec<String> = bytes
         .split(|b| *b == b'\n')
         .rev()
         .map(|line| line.strip_suffix(b"\r").unwrap_or(line))
         .filter(|line| !line.trim_ascii().is_empty())
         .take(lines)
-        .map(|line| quote::shorten_bytes(line, LINE_CHARS))
+        .map(|line| quote::truncate_middle_bytes(line, MAX_LINE_CHARS))
         .collect();
     last.reverse();
     Ok(last)

@@ -1,67 +1,69 @@
-//! Removes directories written by programs, which may be deep, read-only, or hold anything.
+//! Removes directory trees created by untrusted programs, which may be very deep or read-only.
 
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// Removes a file, or a directory with its content. A missing path is no error.
+/// Removes a file, or a directory and its contents. Succeeds if `path` does not exist.
 ///
-/// Nested directories are first moved to the top, so that their depth is limited neither by the
-/// length of paths nor by the number of open files.
+/// Nested directories are first moved directly below `path`, so neither `PATH_MAX` nor the limit on
+/// open files restricts the depth.
 ///
 /// # Errors
-/// When something cannot be removed, such as files in a directory of another user.
+///
+/// Fails if an entry cannot be removed, for example a file in a directory that another user owns.
 pub fn remove_tree(path: &Path) -> io::Result<()> {
-    let removed = match fs::symlink_metadata(path) {
-        Ok(found) if found.is_dir() => remove_directory(path),
+    let result = match fs::symlink_metadata(path) {
+        Ok(metadata) if metadata.is_dir() => remove_directory(path),
         Ok(_) => fs::remove_file(path),
         Err(error) => Err(error),
     };
-    match removed {
+    match result {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         other => other,
     }
 }
 
-fn remove_directory(top: &Path) -> io::Result<()> {
-    let mut number = 0;
-    let mut waiting = vec![top.to_owned()];
-    while let Some(directory) = waiting.pop() {
-        let is_top = directory == top;
-        make_ours(&directory);
+fn remove_directory(root: &Path) -> io::Result<()> {
+    let mut next_suffix = 0;
+    let mut stack = vec![root.to_owned()];
+    while let Some(directory) = stack.pop() {
+        let is_root = directory == root;
+        make_writable(&directory);
         for entry in fs::read_dir(&directory)? {
             let entry = entry?;
             let path = entry.path();
             if !entry.file_type()?.is_dir() {
                 fs::remove_file(path)?;
-            } else if is_top {
-                waiting.push(path);
+            } else if is_root {
+                stack.push(path);
             } else {
-                waiting.push(move_up(&path, top, &mut number)?);
+                stack.push(move_to_root(&path, root, &mut next_suffix)?);
             }
         }
-        if !is_top {
+        if !is_root {
             fs::remove_dir(directory)?;
         }
     }
-    fs::remove_dir(top)
+    fs::remove_dir(root)
 }
 
-/// Moves a directory to the top, under an unused name.
-fn move_up(directory: &Path, top: &Path, number: &mut u64) -> io::Result<PathBuf> {
-    make_ours(directory);
+/// Moves `directory` directly below `root` under an unused name, and returns the new path.
+fn move_to_root(directory: &Path, root: &Path, next_suffix: &mut u64) -> io::Result<PathBuf> {
+    make_writable(directory);
     loop {
-        let to = top.join(format!(".removed.{number}"));
-        *number += 1;
+        let to = root.join(format!(".removed.{next_suffix}"));
+        *next_suffix += 1;
         if fs::symlink_metadata(&to).is_err() {
             return fs::rename(directory, &to).map(|()| to);
         }
     }
 }
 
-/// Makes a directory writable. Errors are ignored: the change itself then fails.
-pub fn make_ours(directory: &Path) {
+/// Sets the mode of a directory to 0755. Errors are ignored, because the write that follows will
+/// report them.
+pub fn make_writable(directory: &Path) {
     let _ = fs::set_permissions(directory, Permissions::from_mode(0o755));
 }
 
@@ -70,33 +72,34 @@ mod tests {
     use super::*;
     use std::os::unix::fs::symlink;
 
-    /// Makes a directory so deep that its path is too long for the system.
-    pub(super) fn make_deep(top: &Path, levels: u32) {
-        fs::create_dir(top).expect("a directory");
+    /// Creates `levels` nested directories. The full path can exceed `PATH_MAX`.
+    pub(super) fn create_deep_tree(top: &Path, levels: u32) {
+        fs::create_dir(top).expect("create directory");
         for _ in 0..levels {
-            // From the inside to the outside: each goes into the next.
+            // Build from the inside out, by moving the tree into a new parent, so that paths stay
+            // short.
             let outer = top.with_extension("outer");
-            fs::create_dir(&outer).expect("a directory");
-            fs::rename(top, outer.join("d")).expect("moved");
-            fs::rename(&outer, top).expect("moved");
+            fs::create_dir(&outer).expect("create directory");
+            fs::rename(top, outer.join("d")).expect("rename succeeds");
+            fs::rename(&outer, top).expect("rename succeeds");
         }
     }
 
     #[test]
-    fn whatever_a_program_left_is_removed_and_nothing_else() {
-        let temp = tempfile::tempdir().expect("a directory");
+    fn removes_deep_read_only_tree_without_following_symlinks() {
+        let temp = tempfile::tempdir().expect("create directory");
         let (top, other) = (temp.path().join("top"), temp.path().join("other"));
-        make_deep(&top, 5_000);
-        fs::write(&other, "text").expect("written");
-        symlink(&other, top.join("link")).expect("a link");
-        symlink("/dev/zero", top.join("endless")).expect("a link");
+        create_deep_tree(&top, 5_000);
+        fs::write(&other, "text").expect("write succeeds");
+        symlink(&other, top.join("link")).expect("symlink operation succeeds");
+        symlink("/dev/zero", top.join("endless")).expect("symlink operation succeeds");
         let locked = top.join("locked");
-        fs::create_dir_all(locked.join("inner")).expect("a directory");
-        fs::write(locked.join("inner/file"), "x").expect("written");
+        fs::create_dir_all(locked.join("inner")).expect("create directory");
+        fs::write(locked.join("inner/file"), "x").expect("write succeeds");
         for path in [locked.join("inner"), locked] {
             fs::set_permissions(path, Permissions::from_mode(0o500)).expect("read-only");
         }
-        remove_tree(&top).expect("removed");
+        remove_tree(&top).expect("remove succeeds");
         assert!(!top.exists());
         assert_eq!(fs::read_to_string(&other).expect("still there"), "text");
         remove_tree(&top).expect("nothing to remove");

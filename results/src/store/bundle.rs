@@ -1,51 +1,55 @@
-//! A run as one file: a tar archive, compressed by zstd, without the program and the nodes' files.
+//! Packs a run into a bundle: a zstd-compressed tar archive that excludes the programs and the
+//! nodes' working directories.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
-use crate::run_dir::{JOURNAL, NODES, RUN_FILES};
+use crate::run_dir::{JOURNAL_FILE, NODES_DIR, RUN_FILES};
 
-/// Maximum size of a run that is unpacked.
-const MAX_BYTES: u64 = 4 << 30;
+/// Maximum uncompressed size of a bundle.
+const MAX_BUNDLE_BYTES: u64 = 4 << 30;
 const MAX_FILES: usize = 10_000;
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xB5, 0x2F, 0xFD];
 
-/// Whether a path within a run is one of its records or logs.
-fn belongs(path: &Path) -> bool {
+/// Returns `true` if `path`, relative to the run directory, is a known run file or is directly in
+/// `nodes/`.
+fn is_bundle_entry(path: &Path) -> bool {
     match path.components().collect::<Vec<_>>()[..] {
         [Component::Normal(name)] => RUN_FILES.iter().any(|known| name == *known),
-        [Component::Normal(dir), Component::Normal(_)] => dir == NODES,
+        [Component::Normal(dir), Component::Normal(_)] => dir == NODES_DIR,
         _ => false,
     }
 }
 
-/// Whether a file looks like a packed run.
+/// Returns `true` if `file` looks like a bundle: it starts with the zstd magic number and is not a
+/// journal.
 #[must_use]
 pub fn is_bundle(file: &Path) -> bool {
     let mut magic = [0; 4];
-    let is_read = file.is_file()
+    let has_header = file.is_file()
         && File::open(file)
             .and_then(|mut file| file.read_exact(&mut magic))
             .is_ok();
-    is_read && magic == ZSTD_MAGIC && !file.ends_with(JOURNAL)
+    has_header && magic == ZSTD_MAGIC && !file.ends_with(JOURNAL_FILE)
 }
 
-/// Packs the directory of a run.
+/// Packs the run directory `run` into the bundle `file`.
 ///
 /// # Errors
-/// Those of the file system.
+///
+/// Fails if a file cannot be read or the bundle cannot be written.
 pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
     let mut archive = tar::Builder::new(zstd::Encoder::new(File::create(file)?, 0)?);
     archive.mode(tar::HeaderMode::Deterministic);
-    for dir in ["", NODES]
+    for dir in ["", NODES_DIR]
         .into_iter()
         .filter(|dir| !run.join(dir).is_symlink())
     {
         for entry in fs::read_dir(run.join(dir)).into_iter().flatten() {
             let entry = entry?;
             let name = Path::new(dir).join(entry.file_name());
-            if belongs(&name) && entry.file_type()?.is_file() {
+            if is_bundle_entry(&name) && entry.file_type()?.is_file() {
                 archive.append_path_with_name(entry.path(), name)?;
             }
         }
@@ -53,20 +57,24 @@ pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
     archive.into_inner()?.finish().map(drop)
 }
 
-/// Unpacks a run into a new directory. It may come from anywhere, so only regular files with the
-/// names of a run are taken.
+/// Unpacks the bundle `file` into the new directory `run`.
+///
+/// The bundle is untrusted, so only regular files with the expected names are accepted.
 ///
 /// # Errors
-/// Those of the file system, and `InvalidData` for anything else in the archive.
+///
+/// Returns `InvalidData` for any other entry or for too many entries. Also fails on I/O errors.
 pub fn unpack(file: &Path, run: &Path) -> io::Result<()> {
-    let mut archive = tar::Archive::new(zstd::Decoder::new(File::open(file)?)?.take(MAX_BYTES));
-    fs::create_dir_all(run.join(NODES))?;
+    let mut archive =
+        tar::Archive::new(zstd::Decoder::new(File::open(file)?)?.take(MAX_BUNDLE_BYTES));
+    fs::create_dir_all(run.join(NODES_DIR))?;
     for (number, entry) in archive.entries()?.enumerate() {
         let mut entry = entry?;
         let name: PathBuf = entry.path()?.into();
-        if !belongs(&name) || !entry.header().entry_type().is_file() || number == MAX_FILES {
-            let what = format!("unexpected entry {name:?} in the bundle");
-            return Err(io::Error::new(io::ErrorKind::InvalidData, what));
+        if !is_bundle_entry(&name) || !entry.header().entry_type().is_file() || number == MAX_FILES
+        {
+            let message = format!("unexpected entry {name:?} in the bundle");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         io::copy(&mut entry, &mut File::create_new(run.join(name))?)?;
     }

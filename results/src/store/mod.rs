@@ -1,5 +1,7 @@
-//! The run store: all directories below `runs/`. The files are authoritative.
-//! See `docs/how-to/browse-results.md`.
+//! The run store, which consists of all result directories below `runs/`.
+//!
+//! The files are the source of truth, and the index is only a cache. See
+//! `docs/how-to/browse-results.md`.
 
 mod bundle;
 mod index;
@@ -8,5 +10,5 @@ mod retention;
 mod tests;
 
 pub use bundle::{is_bundle, pack, unpack};
-pub use index::{Filter, Listed, list};
-pub use retention::{Entry, Retention, entries};
+pub use index::{IndexedRun, RunFilter, list_runs};
+pub use retention::{RetentionPolicy, StoreEntry, list_entries};

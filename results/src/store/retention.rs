@@ -1,27 +1,28 @@
-//! Which results are kept: by age, number and size.
+//! Retention policy: decides which results to delete, based on age, count and total size.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// What one command has left: a run, a grading, a class or a campaign.
+/// The result directory of one command: a run, a grading, a class or a campaign.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Entry {
-    /// When it began, in seconds since 1970.
+pub struct StoreEntry {
+    /// The start time, in seconds since the Unix epoch.
     pub time_s: i64,
-    /// Its directory.
+    /// The path of the directory.
     pub path: PathBuf,
 }
 
-/// The directories `NAME/TIME-SEED` of a store, the newest first. Those that people named are none.
+/// Returns the `NAME/TIME-SEED` directories below `root`, newest first. Directories with other
+/// names were named by the user and are skipped.
 #[must_use]
-pub fn entries(root: &Path) -> Vec<Entry> {
-    let below = |dir: &Path| {
+pub fn list_entries(root: &Path) -> Vec<StoreEntry> {
+    let subdirs = |dir: &Path| {
         let all = fs::read_dir(dir).into_iter().flatten().flatten();
         all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
             .map(|entry| entry.path())
     };
-    let entry = |path: PathBuf| {
+    let parse_entry = |path: PathBuf| {
         let mut parts = path.file_name()?.to_str()?.split('-');
         let (time, seed) = (parts.next()?, parts.next()?.trim_start_matches("0x"));
         seed.bytes().all(|b| b.is_ascii_hexdigit()).then_some(())?;
@@ -31,53 +32,58 @@ pub fn entries(root: &Path) -> Vec<Entry> {
             .ok()?
             .timestamp()
             .as_second();
-        Some(Entry { time_s, path })
+        Some(StoreEntry { time_s, path })
     };
-    let mut all: Vec<Entry> = below(root)
-        .flat_map(|name| below(&name))
-        .filter_map(entry)
+    let mut all: Vec<StoreEntry> = subdirs(root)
+        .flat_map(|name| subdirs(&name))
+        .filter_map(parse_entry)
         .collect();
     all.sort_unstable_by(|a, b| b.cmp(a));
     all
 }
 
-impl Entry {
-    /// The room that it takes on the disk. Links are not followed.
+impl StoreEntry {
+    /// Returns the disk usage of the directory tree, in bytes. Symlinks are not followed.
     #[must_use]
-    pub fn bytes(&self) -> u64 {
-        let (mut bytes, mut left) = (0, vec![self.path.clone()]);
-        while let Some(dir) = left.pop() {
+    pub fn disk_usage(&self) -> u64 {
+        let (mut bytes, mut stack) = (0, vec![self.path.clone()]);
+        while let Some(dir) = stack.pop() {
             for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
                 let Ok(file) = entry.metadata() else { continue };
                 bytes += file.blocks() * 512;
-                left.extend(file.is_dir().then(|| entry.path()));
+                stack.extend(file.is_dir().then(|| entry.path()));
             }
         }
         bytes
     }
 }
 
-/// Limits of a store; each holds by itself.
+/// Limits on the contents of a store. Each limit applies independently, and `None` means unlimited.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Retention {
-    /// The earliest beginning, in seconds since 1970.
+pub struct RetentionPolicy {
+    /// The earliest start time to keep, in seconds since the Unix epoch.
     pub since_s: Option<i64>,
     /// Maximum number of entries.
-    pub count: Option<usize>,
-    /// Maximum size of all of them.
-    pub bytes: Option<u64>,
+    pub max_count: Option<usize>,
+    /// Maximum total size of all entries.
+    pub max_bytes: Option<u64>,
 }
 
-impl Retention {
-    /// The oldest of these entries, as far as they are beyond a limit.
-    pub fn expired(self, newest_first: &[Entry], size: impl Fn(&Entry) -> u64) -> &[Entry] {
+impl RetentionPolicy {
+    /// Returns the oldest entries, which must be deleted to satisfy all limits. `size` returns the
+    /// size of an entry in bytes, and is called only if there is a size limit.
+    pub fn expired_entries(
+        self,
+        newest_first: &[StoreEntry],
+        size: impl Fn(&StoreEntry) -> u64,
+    ) -> &[StoreEntry] {
         let mut total = 0;
         let kept = newest_first
             .iter()
-            .take(self.count.unwrap_or(usize::MAX))
+            .take(self.max_count.unwrap_or(usize::MAX))
             .take_while(|entry| {
-                total += self.bytes.map_or(0, |_| size(entry));
-                self.since_s <= Some(entry.time_s) && self.bytes.is_none_or(|most| total <= most)
+                total += self.max_bytes.map_or(0, |_| size(entry));
+                self.since_s <= Some(entry.time_s) && self.max_bytes.is_none_or(|max| total <= max)
             });
         &newest_first[kept.count()..]
     }

@@ -1,46 +1,46 @@
-//! The index follows the files; retention; archives of strangers.
+//! Tests of index freshness, retention and untrusted bundles.
 
 use std::fs;
 
 use super::*;
 use crate::campaign::CampaignDir;
-use crate::campaign::tests::records;
+use crate::campaign::tests::sample_records;
 use crate::document::sample;
 use crate::run_dir::write_json;
 
 #[test]
-fn the_index_is_never_the_truth() {
-    let store = tempfile::tempdir().expect("a directory");
+fn index_tracks_files_and_survives_corruption() {
+    let store = tempfile::tempdir().expect("create directory");
     let [run, campaign] = ["a/1", "b/2"].map(|name| store.path().join(name));
     [&run, &campaign]
         .iter()
         .try_for_each(fs::create_dir_all)
-        .expect("made");
+        .expect("create directory");
     let invalid = || {
-        let filter = Filter {
+        let filter = RunFilter {
             verdict: Some("invalid".to_owned()),
             limit: 9,
-            ..Filter::default()
+            ..RunFilter::default()
         };
-        let (runs, _) = list(store.path(), &filter).expect("a list");
+        let (runs, _) = list_runs(store.path(), &filter).expect("list runs");
         runs.into_iter().map(|run| run.path).collect::<Vec<_>>()
     };
-    write_json(&run.join("verdict.json"), &sample::invalid()).expect("written");
+    write_json(&run.join("verdict.json"), &sample::invalid_verdict()).expect("write succeeds");
     CampaignDir(&campaign)
-        .write(&records(["vi", "i", "v"]))
-        .expect("written");
+        .write(&sample_records(["vi", "i", "v"]))
+        .expect("write succeeds");
     assert_eq!(invalid(), ["a/1", "b/2/runs/01"]);
-    write_json(&run.join("verdict.json"), &sample::valid()).expect("written");
+    write_json(&run.join("verdict.json"), &sample::valid_verdict()).expect("write succeeds");
     assert_eq!(invalid(), ["b/2/runs/01"]);
-    fs::write(store.path().join("index.sqlite"), "no database").expect("written");
+    fs::write(store.path().join("index.sqlite"), "no database").expect("write succeeds");
     assert_eq!(invalid(), ["b/2/runs/01"]);
-    fs::remove_dir_all(campaign).expect("removed");
+    fs::remove_dir_all(campaign).expect("remove succeeds");
     assert_eq!(invalid(), [""; 0]);
 }
 
 #[test]
-fn the_oldest_expire_and_what_people_named_never_does() {
-    let store = tempfile::tempdir().expect("a directory");
+fn retention_expires_oldest_and_skips_user_named() {
+    let store = tempfile::tempdir().expect("create directory");
     for name in [
         "a/20260101T000000-0x1",
         "b/20260102T000000-0x1",
@@ -48,25 +48,25 @@ fn the_oldest_expire_and_what_people_named_never_does() {
         "a/20250101T000000-keep",
         "a/mine",
     ] {
-        fs::create_dir_all(store.path().join(name)).expect("made");
+        fs::create_dir_all(store.path().join(name)).expect("create directory");
     }
-    let (all, none) = (entries(store.path()), Retention::default());
-    assert_eq!(none.expired(&all, |_| 10), []);
+    let (all, unlimited) = (list_entries(store.path()), RetentionPolicy::default());
+    assert_eq!(unlimited.expired_entries(&all, |_| 10), []);
     for limit in [
-        Retention {
-            count: Some(2),
-            ..none
+        RetentionPolicy {
+            max_count: Some(2),
+            ..unlimited
         },
-        Retention {
-            bytes: Some(29),
-            ..none
+        RetentionPolicy {
+            max_bytes: Some(29),
+            ..unlimited
         },
-        Retention {
+        RetentionPolicy {
             since_s: Some(all[1].time_s),
-            ..none
+            ..unlimited
         },
     ] {
-        let [only] = limit.expired(&all, |_| 10) else {
+        let [only] = limit.expired_entries(&all, |_| 10) else {
             panic!("{limit:?}")
         };
         assert!(only.path.ends_with("20260101T000000-0x1"));
@@ -74,29 +74,29 @@ fn the_oldest_expire_and_what_people_named_never_does() {
 }
 
 #[test]
-fn an_archive_cannot_write_elsewhere() {
+fn unpack_rejects_path_traversal_and_symlinks() {
     use tar::EntryType::{Regular, Symlink};
-    for (name, kind, is_taken) in [
+    for (name, kind, is_accepted) in [
         ("plan.json", Regular, true),
         ("../x", Regular, false),
         ("nodes/..", Regular, false),
         ("plan.json", Symlink, false),
     ] {
-        let place = tempfile::tempdir().expect("a directory");
+        let temp = tempfile::tempdir().expect("create directory");
         let mut header = tar::Header::new_gnu();
         header.as_old_mut().name[..name.len()].copy_from_slice(name.as_bytes());
         header.set_entry_type(kind);
         header.set_size(0);
         header.set_cksum();
-        let file = place.path().join("run.tar.zst");
+        let file = temp.path().join("run.tar.zst");
         fs::write(
             &file,
-            zstd::encode_all(&header.as_bytes()[..], 0).expect("packed"),
+            zstd::encode_all(&header.as_bytes()[..], 0).expect("compress"),
         )
-        .expect("written");
+        .expect("write succeeds");
         assert_eq!(
-            unpack(&file, &place.path().join("run")).is_ok(),
-            is_taken,
+            unpack(&file, &temp.path().join("run")).is_ok(),
+            is_accepted,
             "{name}"
         );
     }

@@ -1,17 +1,21 @@
-//! How far a value got: the message that first brought it to each node, and those that were lost on
-//! the way to nodes that never got it. Only a value that was written once can be followed.
+//! Traces how a written value propagated between nodes.
+//!
+//! The result is the message that first delivered the value to each node, plus the dropped messages
+//! to nodes that never received it. Only values that were written exactly once can be traced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Finding, Op, Trace};
 use crate::run_dir::JournalEvent;
 
-/// Maximum number of values that are followed for one anomaly, and of losses for each node.
+/// Maximum number of values traced per anomaly.
 const MAX_VALUES: usize = 2;
-const MAX_LOST: usize = 3;
+/// Maximum number of dropped messages reported per node.
+const MAX_DROPPED: usize = 3;
 
 impl Trace {
-    /// Adds the messages of its operations, and the ways of their values.
+    /// Adds to `finding` the requests and responses of its operations, and the messages that
+    /// propagated their values.
     pub(super) fn with_evidence(&self, mut finding: Finding) -> Finding {
         let ops: Vec<&Op> = self
             .ops
@@ -34,46 +38,55 @@ impl Trace {
         };
         let written = ops.iter().filter(is_unique).take(MAX_VALUES);
         finding.related = written
-            .flat_map(|op| self.way_of(&op.values[0], op.messages[0]))
+            .flat_map(|op| self.trace_propagation(&op.values[0], op.messages[0]))
             .collect();
         finding
     }
 
-    fn way_of(&self, value: &str, request: Option<u64>) -> Vec<u64> {
-        let (mut reached, mut way) = (BTreeSet::new(), Vec::new());
-        let mut lost: BTreeMap<usize, Vec<u64>> = BTreeMap::new();
+    fn trace_propagation(&self, value: &str, request: Option<u64>) -> Vec<u64> {
+        let (mut reached, mut path) = (BTreeSet::new(), Vec::new());
+        let mut dropped: BTreeMap<usize, Vec<u64>> = BTreeMap::new();
         for step in self
-            .steps
+            .events
             .iter()
             .filter(|step| matches!(step.event, JournalEvent::Deliver | JournalEvent::Drop))
         {
-            let message = &self.messages[step.about];
-            let is_news = message.dest < self.node_count && !reached.contains(&message.dest);
+            let message = &self.messages[step.subject];
+            let is_unreached_node =
+                message.dest < self.node_count && !reached.contains(&message.dest);
             if Some(message.id) == request {
                 reached.insert(message.dest);
-            } else if is_news && reached.contains(&message.src) && carries(&message.body, value) {
+            } else if is_unreached_node
+                && reached.contains(&message.src)
+                && contains_value(&message.body, value)
+            {
                 if step.event == JournalEvent::Drop {
-                    lost.entry(message.dest).or_default().push(message.id);
+                    dropped.entry(message.dest).or_default().push(message.id);
                 } else {
                     reached.insert(message.dest);
-                    lost.remove(&message.dest);
-                    way.push(message.id);
+                    dropped.remove(&message.dest);
+                    path.push(message.id);
                 }
             }
         }
-        way.extend(lost.values().flat_map(|ids| ids.iter().take(MAX_LOST)));
-        way
+        path.extend(
+            dropped
+                .values()
+                .flat_map(|ids| ids.iter().take(MAX_DROPPED)),
+        );
+        path
     }
 }
 
-/// Whether a value stands in a body as a whole, and not as the number of a message.
-fn carries(body: &str, value: &str) -> bool {
+/// Returns `true` if `body` contains `value` as a whole token, other than in `msg_id` or
+/// `in_reply_to`.
+fn contains_value(body: &str, value: &str) -> bool {
     body.match_indices(value).any(|(at, _)| {
         let (before, after) = (&body[..at], &body[at + value.len()..]);
-        let goes_on = |c: char| c.is_alphanumeric() || ".-".contains(c);
+        let is_token_char = |c: char| c.is_alphanumeric() || ".-".contains(c);
         let field = before.trim_end_matches([' ', ':', '"']);
-        !(before.ends_with(goes_on)
-            || after.starts_with(goes_on)
+        !(before.ends_with(is_token_char)
+            || after.starts_with(is_token_char)
             || field.ends_with("msg_id")
             || field.ends_with("in_reply_to"))
     })

@@ -1,8 +1,9 @@
-//! A run in memory, for viewers: its messages, operations, faults and logs.
+//! An in-memory trace of a run for viewers: its messages, operations, faults and logs.
 //!
-//! - `model`: the data; `read`: from a run directory.
-//! - `evidence`: which further messages explain an anomaly.
-//! - `perfetto`, `shiviz`: for the viewers of others. Our own is in `render::page`.
+//! - `model` defines the data, and `read` loads it from a run directory.
+//! - `evidence` finds further messages that explain an anomaly.
+//! - `perfetto` and `shiviz` export to third-party viewers. The built-in viewer is in
+//!   `render::page`.
 
 mod evidence;
 mod model;
@@ -13,5 +14,5 @@ mod shiviz;
 mod tests;
 
 pub use model::{Finding, Op, Trace};
-pub use read::Extent;
-pub(crate) use read::log_of;
+pub use read::MessageLimit;
+pub(crate) use read::read_timestamped_log;

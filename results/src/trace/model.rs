@@ -1,4 +1,4 @@
-//! What viewers show.
+//! The data model of a trace.
 
 use std::collections::BTreeMap;
 
@@ -7,29 +7,32 @@ use serde::Serialize;
 
 use crate::run_dir::JournalEvent;
 
-/// A run, or a history without messages.
+/// The events of a run, loaded for display. A trace built from a standalone history has operations
+/// but no messages.
 #[derive(Debug, Default)]
 pub struct Trace {
-    /// Nodes first, then clients and services as they appear.
+    /// The names of all participants: nodes first, then clients and services in order of
+    /// appearance.
     pub(crate) names: Vec<String>,
-    /// The positions in `names`, while the journal is read.
-    pub(crate) numbers: BTreeMap<String, usize>,
+    /// Maps each name to its index in `names`. Used only while the journal is read.
+    pub(crate) name_indices: BTreeMap<String, usize>,
     pub(crate) node_count: usize,
-    /// By id.
+    /// The messages, sorted by ID.
     pub(crate) messages: Vec<Message>,
-    /// In the order of the journal.
-    pub(crate) steps: Vec<Step>,
+    /// The events, in journal order.
+    pub(crate) events: Vec<TraceEvent>,
     pub(crate) faults: Vec<Fault>,
-    /// By node: lines of stderr with their times in microseconds.
+    /// The stderr lines of each node, with their timestamps in microseconds.
     pub(crate) logs: Vec<Vec<(u64, String)>>,
-    /// Number of messages that were left out.
-    pub(crate) left_out: u64,
-    /// By invocation.
+    /// Number of messages that were not loaded because the run is too long.
+    pub(crate) omitted_messages: u64,
+    /// The operations, in order of invocation.
     pub ops: Vec<Op>,
-    /// The anomalies.
+    /// The anomalies that the checks found.
     pub findings: Vec<Finding>,
 }
 
+/// A sent message. `src` and `dest` are indices into `Trace::names`.
 #[derive(Debug)]
 pub(crate) struct Message {
     pub(crate) id: u64,
@@ -39,16 +42,17 @@ pub(crate) struct Message {
     pub(crate) body: String,
 }
 
-/// A line of the journal.
+/// An event from the journal.
 #[derive(Debug)]
-pub(crate) struct Step {
+pub(crate) struct TraceEvent {
     pub(crate) time_ns: u64,
     pub(crate) event: JournalEvent,
-    /// The position of its message, fault or node.
-    pub(crate) about: usize,
-    pub(crate) why: String,
+    /// An index into `Trace::messages`, `Trace::faults` or `Trace::names`, depending on `event`.
+    pub(crate) subject: usize,
+    pub(crate) description: String,
 }
 
+/// The interval during which a fault was active. `end_us` is `None` if it was never healed.
 #[derive(Debug, Serialize)]
 pub(crate) struct Fault {
     pub(crate) text: String,
@@ -56,62 +60,63 @@ pub(crate) struct Fault {
     pub(crate) end_us: Option<u64>,
 }
 
-/// An operation.
+/// A client operation, with its invocation and completion.
 #[derive(Debug, Clone, Default)]
 pub struct Op {
-    /// The line of its invocation in the history, from 1.
+    /// The 1-based history line of the invocation.
     pub line: u64,
-    /// The line and the type of its completion.
+    /// The history line and the type of the completion, if there is one.
     pub end: Option<(u64, EventKind)>,
-    /// The times of both.
+    /// The times of the invocation and the completion.
     pub times_ns: [u64; 2],
-    /// The ids of its request and of the answer.
+    /// The message IDs of the request and the response.
     pub messages: [Option<u64>; 2],
-    /// Its process, and the node that it asked.
+    /// The client process and the node that it contacted, such as `3 on n1`.
     pub process: String,
-    /// Its key, as JSON.
+    /// The key as JSON, or an empty string if there is none.
     pub key: String,
-    /// Its function.
+    /// The function name, such as `read` (Jepsen's `:f`).
     pub f: String,
-    /// Its argument and its result or error.
+    /// The argument and the result (or error), as display strings.
     pub values: [String; 2],
-    /// Its place in the longest linearization of its key, from 1; -1 if that ends before it.
+    /// The 1-based position in the longest linearization of the key. It is -1 for the operation
+    /// that cannot be linearized, and 0 if the operation has no position.
     pub order: i32,
 }
 
 impl Op {
-    /// In a line: `read "a" → 3`.
-    pub(crate) fn text(&self) -> String {
+    /// Formats the operation on one line, such as `read "a" → 3`.
+    pub(crate) fn describe(&self) -> String {
         let [argument, result] = &self.values;
         let words = [&self.f, &self.key, argument].map(String::as_str);
-        let asked: Vec<&str> = words
+        let invocation: Vec<&str> = words
             .into_iter()
             .filter(|word| !["", "null"].contains(word))
             .collect();
-        let is_news = result != argument || argument == "null";
+        let shows_result = result != argument || argument == "null";
         let result = match self.end {
-            Some((_, EventKind::Ok)) if is_news => result,
+            Some((_, EventKind::Ok)) if shows_result => result,
             Some((_, EventKind::Ok)) => "ok",
             Some((_, EventKind::Fail)) => "failed",
             _ => "?",
         };
-        format!("{} → {result}", asked.join(" "))
+        format!("{} → {result}", invocation.join(" "))
     }
 }
 
 /// An anomaly with its evidence.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Finding {
-    /// Its type.
+    /// The name of the anomaly type.
     pub kind: String,
-    /// What happened.
+    /// A description of this occurrence.
     pub summary: String,
-    /// What anomalies of this type mean.
+    /// A general explanation of the anomaly type.
     pub meaning: String,
-    /// Its operations, by the lines of their invocations.
+    /// The history lines of the invocations of the operations involved.
     pub lines: Vec<u64>,
-    /// Its messages, by id.
+    /// The IDs of the messages involved.
     pub messages: Vec<u64>,
-    /// Messages that show how far its values got.
+    /// The IDs of further messages that show how the written values propagated.
     pub related: Vec<u64>,
 }

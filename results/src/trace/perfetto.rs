@@ -1,5 +1,7 @@
-//! A trace for Perfetto, in its TrackEvent format: a track per participant, an instant for each
-//! step of a message with a flow between them, and slices for operations and faults.
+//! Exports a trace in Perfetto's TrackEvent format.
+//!
+//! Each participant gets a track. Sends, deliveries and drops become instant events that are
+//! connected by a flow. Operations and faults become slices.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +10,9 @@ use prost::Message;
 use super::model::Trace;
 use crate::run_dir::JournalEvent;
 
-// The parts of `perfetto.protos` that are used, with their numbers.
+// The subset of `perfetto.protos` that is used here. The tags must match the upstream schema.
 #[derive(Message)]
-pub(super) struct Packets {
+pub(super) struct PerfettoTrace {
     #[prost(message, repeated, tag = "1")]
     pub(super) packets: Vec<TracePacket>,
 }
@@ -62,15 +64,21 @@ const SLICE_END: u32 = 2;
 const INSTANT: u32 = 3;
 
 #[derive(Default)]
-struct Writer {
+struct PerfettoWriter {
     tracks: BTreeMap<String, u64>,
     events: Vec<(u64, TrackEvent)>,
 }
 
-impl Writer {
-    fn event(&mut self, track: &str, time_ns: u64, r#type: u32, name: &str) -> &mut TrackEvent {
-        let fresh = self.tracks.len() as u64 + 1;
-        let track_uuid = *self.tracks.entry(track.to_owned()).or_insert(fresh);
+impl PerfettoWriter {
+    fn push_event(
+        &mut self,
+        track: &str,
+        time_ns: u64,
+        r#type: u32,
+        name: &str,
+    ) -> &mut TrackEvent {
+        let next_uuid = self.tracks.len() as u64 + 1;
+        let track_uuid = *self.tracks.entry(track.to_owned()).or_insert(next_uuid);
         let event = TrackEvent {
             r#type,
             track_uuid,
@@ -80,9 +88,9 @@ impl Writer {
         &mut self.events.push_mut((time_ns, event)).1
     }
 
-    fn slice(&mut self, track: &str, [begin_ns, end_ns]: [u64; 2], name: &str) {
-        self.event(track, begin_ns, SLICE_BEGIN, name);
-        self.event(track, end_ns, SLICE_END, "");
+    fn push_slice(&mut self, track: &str, [start_ns, end_ns]: [u64; 2], name: &str) {
+        self.push_event(track, start_ns, SLICE_BEGIN, name);
+        self.push_event(track, end_ns, SLICE_END, "");
     }
 
     fn finish(mut self) -> Vec<u8> {
@@ -101,7 +109,7 @@ impl Writer {
             .events
             .into_iter()
             .map(|(time_ns, event)| packet(Some(time_ns), Some(event), None));
-        Packets {
+        PerfettoTrace {
             packets: tracks.chain(events).collect(),
         }
         .encode_to_vec()
@@ -109,20 +117,25 @@ impl Writer {
 }
 
 impl Trace {
-    /// The file for `ui.perfetto.dev`.
+    /// Encodes the trace as a protobuf file that `ui.perfetto.dev` can open.
     #[must_use]
     pub fn to_perfetto(&self) -> Vec<u8> {
-        let mut writer = Writer::default();
+        let mut writer = PerfettoWriter::default();
         for step in self
-            .steps
+            .events
             .iter()
             .filter(|step| step.event != JournalEvent::Fault)
         {
             if step.event == JournalEvent::Node {
-                writer.event(&self.names[step.about], step.time_ns, INSTANT, &step.why);
+                writer.push_event(
+                    &self.names[step.subject],
+                    step.time_ns,
+                    INSTANT,
+                    &step.description,
+                );
                 continue;
             }
-            let message = &self.messages[step.about];
+            let message = &self.messages[step.subject];
             let (track, name, text) = match step.event {
                 JournalEvent::Send => (self.names[message.src].as_str(), "body", &message.body),
                 JournalEvent::Deliver => (
@@ -130,13 +143,13 @@ impl Trace {
                     "from",
                     &self.names[message.src],
                 ),
-                _ => ("lost", "why", &step.why),
+                _ => ("lost", "why", &step.description),
             };
-            let event = writer.event(
+            let event = writer.push_event(
                 track,
                 step.time_ns,
                 INSTANT,
-                &format!("{} {}", step.event.word(), message.kind),
+                &format!("{} {}", step.event.as_str(), message.kind),
             );
             event.flow_ids.push(message.id + 1);
             event.debug_annotations.push(DebugAnnotation {
@@ -144,13 +157,13 @@ impl Trace {
                 name: name.to_owned(),
             });
         }
-        let end_ns = self.steps.last().map_or(0, |step| step.time_ns);
+        let end_ns = self.events.last().map_or(0, |step| step.time_ns);
         for fault in &self.faults {
             let track = format!(
                 "nemesis: {}",
                 fault.text.split(':').next().unwrap_or_default()
             );
-            writer.slice(
+            writer.push_slice(
                 &track,
                 [
                     fault.begin_us * 1000,
@@ -160,8 +173,8 @@ impl Trace {
             );
         }
         for op in &self.ops {
-            let name = format!("op {}: {}", op.line, op.text());
-            writer.slice(&format!("process {}", op.process), op.times_ns, &name);
+            let name = format!("op {}: {}", op.line, op.describe());
+            writer.push_slice(&format!("process {}", op.process), op.times_ns, &name);
         }
         writer.finish()
     }

@@ -8,33 +8,36 @@ use checker::EventKind;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::model::{Fault, Finding, Message, Op, Step, Trace};
+use super::model::{Fault, Finding, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
-use crate::quote::{shorten_bytes, strip_ansi};
+use crate::quote::{strip_ansi, truncate_middle_bytes};
 use crate::run_dir::{
-    JournalEvent, JournalLine, MAX_RECORD_BYTES, RunDir, RunDirError, open_regular,
+    JournalEvent, JournalLine, MAX_RECORD_BYTES, RunDir, RunDirError, open_regular_file,
 };
 
-/// The bodies of all messages share this number of bytes; one of the evidence may have more.
-const BODIES_BYTES: u64 = 16 << 20;
-const EVIDENCE_BYTES: usize = 20_000;
-/// The logs of all nodes share this number of bytes.
-const LOGS_BYTES: u64 = 4 << 20;
-/// Maximum number of characters of a value in an operation.
-const VALUE_CHARS: usize = 60;
+/// Size budget shared by the bodies of all messages.
+const MAX_TOTAL_BODY_BYTES: u64 = 16 << 20;
+/// Maximum size of one message body. Messages that are evidence get this much regardless of the
+/// shared budget.
+const MAX_BODY_BYTES: usize = 20_000;
+/// Size budget shared by the logs of all nodes.
+const MAX_TOTAL_LOG_BYTES: u64 = 4 << 20;
+/// Maximum length of an operation's key or value.
+const MAX_VALUE_CHARS: usize = 60;
 
-/// How much of a long run is read.
+/// The limit on the number of messages loaded from a long run.
 #[derive(Debug, Clone, Copy)]
-pub enum Extent {
-    /// What a page can hold.
+pub enum MessageLimit {
+    /// Up to 200,000 messages, for the HTML report.
     Page,
-    /// What other viewers can.
+    /// Up to 2,000,000 messages, for external viewers.
     Export,
 }
 
-/// What is shown of a line of the history. Values stay text: a read may have thousands of elements.
+/// The displayed fields of a history line. Values are left unparsed, because a read may return
+/// thousands of elements.
 #[derive(Deserialize)]
-struct OpLine<'a> {
+struct RawOpLine<'a> {
     index: u64,
     time: u64,
     process: u64,
@@ -49,34 +52,36 @@ struct OpLine<'a> {
     message: Option<u64>,
 }
 
-/// The messages that are kept: those near the evidence, the beginning and the end.
-struct Windows {
-    centres: BTreeSet<u64>,
+/// The ranges of message IDs to keep: those around the evidence, and at the start and end of the
+/// run.
+struct MessageWindows {
+    centers: BTreeSet<u64>,
     radius: u64,
-    body_bytes: usize,
+    max_body_bytes: usize,
 }
 
-impl Windows {
-    fn of(run: &VerdictDocument, most: u64) -> Self {
+impl MessageWindows {
+    fn new(run: &VerdictDocument, max_messages: u64) -> Self {
         let count = run.stats.messages.all;
         let anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
-        let centres: BTreeSet<u64> = anomalies
-            .flat_map(|one| one.messages.clone())
+        let centers: BTreeSet<u64> = anomalies
+            .flat_map(|anomaly| anomaly.messages.clone())
             .chain([0, count])
             .collect();
         Self {
-            radius: if count <= most {
-                most
+            radius: if count <= max_messages {
+                max_messages
             } else {
-                most / 2 / centres.len() as u64
+                max_messages / 2 / centers.len() as u64
             },
-            body_bytes: ((BODIES_BYTES / count.clamp(1, most)) as usize).clamp(100, EVIDENCE_BYTES),
-            centres,
+            max_body_bytes: ((MAX_TOTAL_BODY_BYTES / count.clamp(1, max_messages)) as usize)
+                .clamp(100, MAX_BODY_BYTES),
+            centers,
         }
     }
 
-    fn has(&self, id: u64) -> bool {
-        self.centres
+    fn contains(&self, id: u64) -> bool {
+        self.centers
             .range(id.saturating_sub(self.radius)..=id.saturating_add(self.radius))
             .next()
             .is_some()
@@ -84,23 +89,28 @@ impl Windows {
 }
 
 impl Trace {
-    /// Reads a run. Lines that cannot be understood are left out.
+    /// Loads the trace of a run from its directory. Lines that cannot be parsed are skipped.
     ///
     /// # Errors
-    /// When its journal cannot be read.
-    pub fn read(dir: &RunDir, run: &VerdictDocument, extent: Extent) -> Result<Self, RunDirError> {
-        let windows = Windows::of(
+    ///
+    /// Fails if the journal cannot be opened, or if reading the journal or the history fails.
+    pub fn read(
+        dir: &RunDir,
+        run: &VerdictDocument,
+        limit: MessageLimit,
+    ) -> Result<Self, RunDirError> {
+        let windows = MessageWindows::new(
             run,
-            match extent {
-                Extent::Page => 200_000,
-                Extent::Export => 2_000_000,
+            match limit {
+                MessageLimit::Page => 200_000,
+                MessageLimit::Export => 2_000_000,
             },
         );
         let names: Vec<String> = run.nodes.iter().map(|node| node.id.clone()).collect();
         let log = |id: &String| {
-            log_of(
+            read_timestamped_log(
                 &dir.stderr_path(&id.replace('/', "")),
-                LOGS_BYTES / names.len() as u64,
+                MAX_TOTAL_LOG_BYTES / names.len() as u64,
             )
         };
         let mut trace = Self {
@@ -111,30 +121,30 @@ impl Trace {
         };
         let mut journal = dir.read_journal()?;
         while let Some(text) = journal.next_line()? {
-            let is_kept = JournalLine::message_id_of(text).is_none_or(|id| windows.has(id));
+            let is_kept = JournalLine::peek_message_id(text).is_none_or(|id| windows.contains(id));
             if is_kept && let Ok(line) = JournalLine::parse(text) {
-                let is_evidence = line.id.is_some_and(|id| windows.centres.contains(&id));
-                trace.take(
+                let is_evidence = line.id.is_some_and(|id| windows.centers.contains(&id));
+                trace.push_journal_line(
                     &line,
                     if is_evidence {
-                        EVIDENCE_BYTES
+                        MAX_BODY_BYTES
                     } else {
-                        windows.body_bytes
+                        windows.max_body_bytes
                     },
                 );
             }
         }
-        trace.left_out = run
+        trace.omitted_messages = run
             .stats
             .messages
             .all
             .saturating_sub(trace.messages.len() as u64);
-        // A cluster without clients of ours has no history.
+        // A cluster run has no history if the harness provided no clients.
         if let Ok(mut history) = dir.read_history() {
             let mut pending = BTreeMap::new();
             while let Some(text) = history.next_line()? {
-                if let Ok(line) = serde_json::from_slice::<OpLine>(text) {
-                    trace.take_op(line, &mut pending, &windows);
+                if let Ok(line) = serde_json::from_slice::<RawOpLine>(text) {
+                    trace.push_history_line(line, &mut pending, &windows);
                 }
             }
         }
@@ -155,31 +165,38 @@ impl Trace {
         Ok(trace)
     }
 
-    fn number(&mut self, name: Option<&str>) -> usize {
+    fn intern_name(&mut self, name: Option<&str>) -> usize {
         let name = name.unwrap_or_default();
-        if self.numbers.is_empty() {
-            self.numbers.extend(self.names.iter().cloned().zip(0..));
+        if self.name_indices.is_empty() {
+            self.name_indices
+                .extend(self.names.iter().cloned().zip(0..));
         }
-        self.numbers.get(name).copied().unwrap_or_else(|| {
-            self.numbers.insert(name.to_owned(), self.names.len());
+        self.name_indices.get(name).copied().unwrap_or_else(|| {
+            self.name_indices.insert(name.to_owned(), self.names.len());
             self.names.push(name.to_owned());
             self.names.len() - 1
         })
     }
 
-    pub(super) fn take(&mut self, line: &JournalLine<'_>, body_bytes: usize) -> Option<()> {
-        let why = checker::run::display_text(line.why.as_deref().unwrap_or_default());
-        let why = shorten_bytes(why.as_bytes(), 300);
-        let about = match line.event {
+    /// Appends a journal line, truncating its body to `max_body_bytes`. Returns `None` if the line
+    /// is skipped, for example because it refers to an unknown message or fault.
+    pub(super) fn push_journal_line(
+        &mut self,
+        line: &JournalLine<'_>,
+        max_body_bytes: usize,
+    ) -> Option<()> {
+        let description = checker::run::display_text(line.why.as_deref().unwrap_or_default());
+        let description = truncate_middle_bytes(description.as_bytes(), 300);
+        let subject = match line.event {
             JournalEvent::Send => {
                 let body = line.body.map_or("", |body| body.get());
                 let (src, dest) = (
-                    self.number(line.src.as_deref()),
-                    self.number(line.dest.as_deref()),
+                    self.intern_name(line.src.as_deref()),
+                    self.intern_name(line.dest.as_deref()),
                 );
                 let (kind, mut kept) = (
-                    kind_of(body),
-                    body[..body.floor_char_boundary(body_bytes)].to_owned(),
+                    parse_message_type(body),
+                    body[..body.floor_char_boundary(max_body_bytes)].to_owned(),
                 );
                 kept.extend((kept.len() < body.len()).then_some('…'));
                 self.messages.push(Message {
@@ -195,15 +212,15 @@ impl Trace {
                 .messages
                 .binary_search_by_key(&line.id?, |message| message.id)
                 .ok()?,
-            JournalEvent::Node => self.number(line.src.as_deref()),
-            JournalEvent::Fault => match why.strip_suffix(" (ends)") {
+            JournalEvent::Node => self.intern_name(line.src.as_deref()),
+            JournalEvent::Fault => match description.strip_suffix(" (ends)") {
                 Some(text) => {
                     let at = self.faults.iter().rposition(|fault| fault.text == text)?;
                     self.faults[at].end_us = Some(line.time / 1000);
                     at
                 }
                 None => {
-                    let text = why.trim_end_matches(" (begins)").to_owned();
+                    let text = description.trim_end_matches(" (begins)").to_owned();
                     self.faults.push(Fault {
                         text,
                         begin_us: line.time / 1000,
@@ -213,62 +230,69 @@ impl Trace {
                 }
             },
         };
-        self.steps.push(Step {
+        self.events.push(TraceEvent {
             time_ns: line.time,
             event: line.event,
-            about,
-            why,
+            subject,
+            description,
         });
         Some(())
     }
 
-    fn take_op(&mut self, line: OpLine<'_>, pending: &mut BTreeMap<u64, usize>, windows: &Windows) {
-        let shown = |value: &RawValue| shorten_bytes(value.get().as_bytes(), VALUE_CHARS);
+    fn push_history_line(
+        &mut self,
+        line: RawOpLine<'_>,
+        pending: &mut BTreeMap<u64, usize>,
+        windows: &MessageWindows,
+    ) {
+        let abbreviate =
+            |value: &RawValue| truncate_middle_bytes(value.get().as_bytes(), MAX_VALUE_CHARS);
         if line.kind != EventKind::Invoke {
             if let Some(op) = pending.remove(&line.process).map(|at| &mut self.ops[at]) {
                 op.end = Some((line.index + 1, line.kind));
                 (op.times_ns[1], op.messages[1], op.values[1]) =
-                    (line.time, line.message, shown(line.value));
+                    (line.time, line.message, abbreviate(line.value));
             }
-        } else if line.message.is_none_or(|id| windows.has(id)) {
+        } else if line.message.is_none_or(|id| windows.contains(id)) {
             pending.insert(line.process, self.ops.len());
             self.ops.push(Op {
                 line: line.index + 1,
                 times_ns: [line.time; 2],
                 messages: [line.message, None],
                 process: format!("{} on {}", line.process, line.node.unwrap_or_default()),
-                key: line.key.map(shown).unwrap_or_default(),
+                key: line.key.map(abbreviate).unwrap_or_default(),
                 f: line.f,
-                values: [shown(line.value), String::new()],
+                values: [abbreviate(line.value), String::new()],
                 ..Op::default()
             });
         }
     }
 }
 
-fn kind_of(body: &str) -> String {
+fn parse_message_type(body: &str) -> String {
     #[derive(Deserialize)]
-    struct Head {
+    struct BodyHeader {
         r#type: String,
     }
-    serde_json::from_str::<Head>(body).map_or_else(
+    serde_json::from_str::<BodyHeader>(body).map_or_else(
         |_| "?".to_owned(),
-        |head| shorten_bytes(head.r#type.as_bytes(), 40),
+        |head| truncate_middle_bytes(head.r#type.as_bytes(), 40),
     )
 }
 
-/// The beginning of a log, each line with the time that the file beside it has for its offset.
-pub(crate) fn log_of(path: &Path, most_bytes: u64) -> Vec<(u64, String)> {
-    let read = |path: &Path, most_bytes: u64| {
+/// Reads the first `max_bytes` of a log as `(time_us, line)` pairs. The times come from the
+/// `.times` file next to the log, which maps byte offsets to timestamps.
+pub(crate) fn read_timestamped_log(path: &Path, max_bytes: u64) -> Vec<(u64, String)> {
+    let read = |path: &Path, max_bytes: u64| {
         let mut bytes = Vec::new();
-        // What cannot be read is shown as empty.
-        let _ = open_regular(path, MAX_RECORD_BYTES)
-            .and_then(|file| file.take(most_bytes).read_to_end(&mut bytes));
+        // An unreadable file is treated as empty.
+        let _ = open_regular_file(path, MAX_RECORD_BYTES)
+            .and_then(|file| file.take(max_bytes).read_to_end(&mut bytes));
         bytes
     };
     let (log, times) = (
-        read(path, most_bytes),
-        read(&path.with_extension("times"), LOGS_BYTES),
+        read(path, max_bytes),
+        read(&path.with_extension("times"), MAX_TOTAL_LOG_BYTES),
     );
     let times = String::from_utf8_lossy(&times);
     let mut times = times
@@ -285,9 +309,9 @@ pub(crate) fn log_of(path: &Path, most_bytes: u64) -> Vec<(u64, String)> {
         }
         offset += line.len();
         let line = strip_ansi(&String::from_utf8_lossy(line.trim_ascii_end()));
-        lines.push((time_us, shorten_bytes(line.as_bytes(), 1000)));
+        lines.push((time_us, truncate_middle_bytes(line.as_bytes(), 1000)));
     }
-    if log.len() as u64 == most_bytes {
+    if log.len() as u64 == max_bytes {
         lines.push((
             time_us,
             "[truncated: see the run directory for the full log]".to_owned(),

@@ -1,4 +1,4 @@
-//! Evidence and exports, on a small journal.
+//! Tests of evidence tracing and the exporters, using a small journal.
 
 use prost::Message;
 use serde_json::json;
@@ -6,8 +6,8 @@ use serde_json::json;
 use super::*;
 use crate::run_dir::JournalLine;
 
-/// The value 43 reaches n1 at the second try, and n2 never.
-fn trace() -> Trace {
+/// Returns a trace in which the value 43 reaches n1 on the second attempt and never reaches n2.
+fn sample_trace() -> Trace {
     let mut trace = Trace {
         names: ["n0", "n1", "n2"].map(String::from).into(),
         node_count: 3,
@@ -21,10 +21,13 @@ fn trace() -> Trace {
         ("n1", "n2", json!({"v": [43]}), "drop"),
         ("n1", "n0", json!({"v": [43]}), "deliver"),
     ];
-    for (id, (src, dest, body, fate)) in messages.into_iter().enumerate() {
-        for event in ["send", fate] {
+    for (id, (src, dest, body, outcome)) in messages.into_iter().enumerate() {
+        for event in ["send", outcome] {
             let line = json!({"time": id, "id": id, "event": event, "src": src, "dest": dest, "body": body}).to_string();
-            trace.take(&JournalLine::parse(line.as_bytes()).expect("a line"), 100);
+            trace.push_journal_line(
+                &JournalLine::parse(line.as_bytes()).expect("valid journal line"),
+                100,
+            );
         }
     }
     trace.ops.push(Op {
@@ -37,8 +40,8 @@ fn trace() -> Trace {
 }
 
 #[test]
-fn a_value_is_followed_as_far_as_it_got() {
-    let finding = trace().with_evidence(Finding {
+fn traces_value_propagation() {
+    let finding = sample_trace().with_evidence(Finding {
         lines: vec![1],
         ..Finding::default()
     });
@@ -46,36 +49,36 @@ fn a_value_is_followed_as_far_as_it_got() {
 }
 
 #[test]
-fn clocks_of_shiviz_count_each_event_of_a_host_and_follow_deliveries() {
-    let log = trace().to_shiviz();
-    let of_n1: Vec<&str> = log.lines().filter(|line| line.starts_with("n1 ")).collect();
+fn shiviz_clocks_tick_and_merge_on_delivery() {
+    let log = sample_trace().to_shiviz();
+    let n1_lines: Vec<&str> = log.lines().filter(|line| line.starts_with("n1 ")).collect();
     assert_eq!(
-        of_n1,
+        n1_lines,
         [1, 2, 3].map(|own| format!(r#"n1 {{"c1":1,"n0":4,"n1":{own}}}"#))
     );
 }
 
 #[test]
-fn every_flow_of_perfetto_has_two_ends() {
-    let packets = perfetto::Packets::decode(&trace().to_perfetto()[..])
-        .expect("protobuf")
+fn perfetto_flows_have_two_ends() {
+    let packets = perfetto::PerfettoTrace::decode(&sample_trace().to_perfetto()[..])
+        .expect("valid protobuf")
         .packets;
     let flows: Vec<u64> = packets
         .into_iter()
-        .filter_map(|one| one.track_event)
+        .filter_map(|packet| packet.track_event)
         .flat_map(|event| event.flow_ids)
         .collect();
     assert_eq!(flows, [1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6]);
 }
 
 #[test]
-fn a_line_of_a_log_has_the_time_of_its_beginning() {
-    let place = tempfile::tempdir().expect("a directory");
-    let log = place.path().join("n0.stderr.log");
-    std::fs::write(&log, "one\ntwo\nsix\n").expect("written");
-    std::fs::write(log.with_extension("times"), "0 1000\n6 5000\n").expect("written");
+fn log_line_has_timestamp_of_first_byte() {
+    let temp = tempfile::tempdir().expect("create temp dir");
+    let log = temp.path().join("n0.stderr.log");
+    std::fs::write(&log, "one\ntwo\nsix\n").expect("write succeeds");
+    std::fs::write(log.with_extension("times"), "0 1000\n6 5000\n").expect("write succeeds");
     assert_eq!(
-        read::log_of(&log, 100)
+        read::read_timestamped_log(&log, 100)
             .iter()
             .map(|line| line.0)
             .collect::<Vec<_>>(),

@@ -1,4 +1,4 @@
-//! Bodies: the fields that all of them share, and the requests of clients.
+//! Message bodies: the header fields that all of them share, and client requests.
 
 use std::borrow::Cow;
 
@@ -6,25 +6,26 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
-/// A body opened as a JSON object.
+/// A message body parsed as a JSON object.
 pub type Body = Map<String, Value>;
 
-/// The fields that any body may have; everything else is skipped without being built.
+/// The fields common to all message bodies. Other fields are skipped during parsing.
 ///
-/// `msg_id` and `in_reply_to` stay raw because between nodes they may be anything.
+/// `msg_id` and `in_reply_to` are left unparsed, because nodes may use any JSON value for them in
+/// messages to each other.
 #[derive(Debug, Default)]
-pub struct BodyHead<'a> {
-    /// What the message is: `echo`, `read_ok`, ...; nothing if it is no string.
+pub struct BodyHeader<'a> {
+    /// The message type, such as `echo` or `read_ok`. `None` if it is missing or not a string.
     pub kind: Option<Cow<'a, str>>,
-    /// The sender's number for this message.
+    /// The ID that the sender assigned to this message.
     pub msg_id: Option<&'a RawValue>,
-    /// The `msg_id` of the request that this answers.
+    /// The `msg_id` of the request that this message responds to.
     pub in_reply_to: Option<&'a RawValue>,
 }
 
-/// The fields of a head as they stand in the body.
+/// The unparsed header fields.
 #[derive(Default, Deserialize)]
-struct RawHead<'a> {
+struct RawHeader<'a> {
     #[serde(rename = "type", borrow, default)]
     kind: Option<&'a RawValue>,
     #[serde(borrow, default)]
@@ -33,17 +34,20 @@ struct RawHead<'a> {
     in_reply_to: Option<&'a RawValue>,
 }
 
-/// A string that is borrowed when nothing in it is escaped.
+/// A string that is borrowed from the input unless it contains escape sequences.
 #[derive(Deserialize)]
-struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+struct CowStr<'a>(#[serde(borrow)] Cow<'a, str>);
 
-impl<'a> BodyHead<'a> {
-    /// Reads the head of a body. A field that is not as expected reads as missing, and a field
-    /// given twice makes all of them missing: between nodes that is allowed.
+impl<'a> BodyHeader<'a> {
+    /// Parses the header fields of `body`.
+    ///
+    /// This never fails, because nodes may send each other any object. A `type` that is not a
+    /// string is treated as missing. If a header field occurs twice, all three are treated as
+    /// missing.
     #[must_use]
-    pub fn of(body: &'a RawValue) -> Self {
-        let raw: RawHead<'a> = serde_json::from_str(body.get()).unwrap_or_default();
-        let text = |raw: &'a RawValue| serde_json::from_str::<Text<'a>>(raw.get()).ok();
+    pub fn parse(body: &'a RawValue) -> Self {
+        let raw: RawHeader<'a> = serde_json::from_str(body.get()).unwrap_or_default();
+        let text = |raw: &'a RawValue| serde_json::from_str::<CowStr<'a>>(raw.get()).ok();
         Self {
             kind: raw.kind.and_then(text).map(|text| text.0),
             msg_id: raw.msg_id,
@@ -52,15 +56,15 @@ impl<'a> BodyHead<'a> {
     }
 }
 
-/// What a client sends: the body without `msg_id`, which the client adds.
+/// The body of a client request, without the `msg_id` that is added when it is sent.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Request {
-    /// The body; it always has a string `type`.
+    /// The fields of the request, which always include a string `type`.
     pub body: Body,
 }
 
 impl Request {
-    /// A request of this type without further fields.
+    /// Creates a request of type `kind` with no other fields.
     #[must_use]
     pub fn new(kind: &str) -> Self {
         let mut body = Body::new();
@@ -68,14 +72,14 @@ impl Request {
         Self { body }
     }
 
-    /// Adds a field.
+    /// Sets `field` to `value` and returns the request.
     #[must_use]
     pub fn with(mut self, field: &str, value: impl Into<Value>) -> Self {
         self.body.insert(field.to_owned(), value.into());
         self
     }
 
-    /// The request's type.
+    /// Returns the `type` field.
     #[must_use]
     pub fn kind(&self) -> &str {
         self.body
@@ -84,7 +88,7 @@ impl Request {
             .unwrap_or_default()
     }
 
-    /// The body as it goes over the wire, with this `msg_id`.
+    /// Serializes the body for sending, with the given `msg_id`.
     #[must_use]
     pub fn to_raw(&self, msg_id: u64) -> Box<RawValue> {
         let mut body = self.body.clone();
@@ -93,7 +97,7 @@ impl Request {
     }
 }
 
-/// The `init` request: the first message that every node receives.
+/// Builds the `init` request, which is the first message that every node receives.
 #[must_use]
 pub fn init_request(node_id: &str, node_ids: &[String]) -> Request {
     Request::new("init")
@@ -106,26 +110,26 @@ mod tests {
     use super::*;
 
     fn raw(text: &str) -> Box<RawValue> {
-        RawValue::from_string(text.to_owned()).expect("json")
+        RawValue::from_string(text.to_owned()).expect("valid JSON")
     }
 
     #[test]
-    fn a_head_takes_whatever_nodes_put_there() {
+    fn header_tolerates_unexpected_field_types() {
         let body = raw(r#"{"type":"gossip","msg_id":null,"in_reply_to":99999999999999999999}"#);
-        let head = BodyHead::of(&body);
+        let head = BodyHeader::parse(&body);
         assert_eq!(head.kind.as_deref(), Some("gossip"));
         assert_eq!(
             head.in_reply_to.map(RawValue::get),
             Some("99999999999999999999")
         );
         let body = raw(r#"{"type":3,"in_reply_to":7}"#);
-        let head = BodyHead::of(&body);
+        let head = BodyHeader::parse(&body);
         assert!(head.kind.is_none());
         assert_eq!(head.in_reply_to.map(RawValue::get), Some("7"));
     }
 
     #[test]
-    fn a_request_carries_its_fields_and_its_number() {
+    fn request_serializes_fields_and_msg_id() {
         let request = Request::new("add").with("delta", 5);
         assert_eq!(request.kind(), "add");
         assert_eq!(

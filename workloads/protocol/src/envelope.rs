@@ -1,46 +1,47 @@
-//! One line of the wire: source, destination, and a body that stays raw.
+//! The message envelope: a source, a destination and an unparsed body.
 
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-/// One message as it stands on a line.
+/// A message on the wire, which takes one line of JSON.
 ///
-/// Further top-level fields (Maelstrom adds `id`) are ignored. Parsing borrows from the line and
-/// does not look into the body beyond finding where it ends: O(length), no allocation unless an
-/// address contains an escape.
+/// Other top-level fields, such as Maelstrom's `id`, are ignored. Parsing borrows from the line and
+/// only scans the body to find its end. It takes linear time, and allocates only if an address
+/// contains an escape sequence.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Envelope<'a> {
-    /// Who sent it: a node (`n0`), a client (`c1`) or a service.
+    /// The sender: a node (`n0`), a client (`c1`) or a service.
     #[serde(borrow)]
     pub src: Cow<'a, str>,
-    /// Who shall receive it.
+    /// The recipient.
     #[serde(borrow)]
     pub dest: Cow<'a, str>,
-    /// The body, byte for byte.
+    /// The body, exactly as it was sent.
     #[serde(borrow)]
     pub body: &'a RawValue,
 }
 
-/// Why a line is not an [`Envelope`], in the order in which the reasons are looked for.
+/// An error from parsing an [`Envelope`]. The variants are listed in the order in which they are
+/// checked.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EnvelopeError {
-    /// The bytes are not UTF-8; the position is that of the first bad byte.
+    /// The line is not valid UTF-8. Holds the offset of the first invalid byte.
     #[error("byte {0} is not valid UTF-8")]
     NotUtf8(usize),
-    /// The line is not JSON at all: most often logging that belongs on stderr.
+    /// The line is not JSON. The usual cause is log output that belongs on stderr.
     #[error("not JSON: {0}")]
     NotJson(String),
-    /// It is JSON, but not an object.
+    /// The line is valid JSON, but not an object.
     #[error("JSON, but {0} instead of an object")]
     NotObject(&'static str),
-    /// `src`, `dest` or `body` is missing or has the wrong type.
+    /// `src`, `dest` or `body` is missing, is duplicated or has the wrong type.
     #[error("`{field}` {problem}")]
-    Field {
-        /// The field concerned.
+    InvalidField {
+        /// The name of the field.
         field: &'static str,
-        /// What is wrong with it, to be read after the field's name.
+        /// A phrase that follows the field name in the error message, such as "is missing".
         problem: String,
     },
 }
@@ -49,8 +50,9 @@ impl<'a> Envelope<'a> {
     /// Parses one line (without its newline).
     ///
     /// # Errors
-    /// The most specific [`EnvelopeError`] that applies; the slow path that finds it runs only for
-    /// bad lines.
+    ///
+    /// Returns the most specific [`EnvelopeError`] that applies. The slower analysis that
+    /// determines it runs only for invalid lines.
     pub fn parse(line: &'a [u8]) -> Result<Self, EnvelopeError> {
         let text =
             std::str::from_utf8(line).map_err(|e| EnvelopeError::NotUtf8(e.valid_up_to()))?;
@@ -60,9 +62,10 @@ impl<'a> Envelope<'a> {
         }
     }
 
-    /// The line as it goes to a node's stdin, with Splitbrain's message id and a newline.
+    /// Serializes a message for a node's stdin, including the harness's message `id` and a trailing
+    /// newline.
     #[must_use]
-    pub fn line(id: u64, src: &str, dest: &str, body: &RawValue) -> Vec<u8> {
+    pub fn encode_line(id: u64, src: &str, dest: &str, body: &RawValue) -> Vec<u8> {
         let raw = body.get();
         let mut line = Vec::with_capacity(raw.len() + src.len() + dest.len() + 48);
         line.extend_from_slice(b"{\"id\":");
@@ -81,37 +84,37 @@ impl<'a> Envelope<'a> {
     }
 }
 
-/// Finds out what exactly is wrong with a line that did not parse.
+/// Determines why a line failed to parse as an envelope.
 fn diagnose(text: &str) -> EnvelopeError {
     let value: serde_json::Value = match serde_json::from_str(text) {
         Ok(value) => value,
-        // There is but one line.
+        // The input is a single line, so the line number is redundant.
         Err(e) => return EnvelopeError::NotJson(e.to_string().replace("line 1 column", "column")),
     };
     let Some(object) = value.as_object() else {
-        return EnvelopeError::NotObject(kind_of(&value));
+        return EnvelopeError::NotObject(json_type_name(&value));
     };
     for field in ["src", "dest", "body"] {
         let problem = match object.get(field) {
             None => "is missing".to_owned(),
             Some(v) if field == "body" && !v.is_object() => {
-                format!("is {} instead of an object", kind_of(v))
+                format!("is {} instead of an object", json_type_name(v))
             }
             Some(v) if field != "body" && !v.is_string() => {
-                format!("is {} instead of a string", kind_of(v))
+                format!("is {} instead of a string", json_type_name(v))
             }
             Some(_) => continue,
         };
-        return EnvelopeError::Field { field, problem };
+        return EnvelopeError::InvalidField { field, problem };
     }
-    // Every field is there and has the right type: only a repeated field is left.
-    EnvelopeError::Field {
+    // All fields are present and have the right type, so one of them must be duplicated.
+    EnvelopeError::InvalidField {
         field: "src",
         problem: "or `dest` or `body` is given twice".to_owned(),
     }
 }
 
-fn kind_of(value: &serde_json::Value) -> &'static str {
+fn json_type_name(value: &serde_json::Value) -> &'static str {
     match value {
         serde_json::Value::Null => "null",
         serde_json::Value::Bool(_) => "a boolean",
@@ -127,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_parsed_and_its_body_stays_as_it_was() {
+    fn parse_preserves_raw_body() {
         let line =
             br#"{"dest":"n1", "body": {"z":1,"a" : 18446744073709551617}, "src":"c1","id":7}"#;
         let envelope = Envelope::parse(line).expect("well-formed");
@@ -136,9 +139,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_what_is_read() {
-        let body = RawValue::from_string(r#"{"type":"x","t":"\u00e9"}"#.to_owned()).expect("json");
-        let line = Envelope::line(3, "n0", "we\"ird", &body);
+    fn envelope_round_trips() {
+        let body =
+            RawValue::from_string(r#"{"type":"x","t":"\u00e9"}"#.to_owned()).expect("valid JSON");
+        let line = Envelope::encode_line(3, "n0", "we\"ird", &body);
         assert_eq!(line.last(), Some(&b'\n'));
         let envelope = Envelope::parse(&line[..line.len() - 1]).expect("well-formed");
         assert_eq!((&*envelope.src, &*envelope.dest), ("n0", "we\"ird"));
@@ -146,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn every_mistake_is_named() {
+    fn parse_errors_are_specific() {
         let message = |line: &[u8]| Envelope::parse(line).expect_err("malformed").to_string();
         assert_eq!(message(b"{\"a\":\"\xff\"}"), "byte 6 is not valid UTF-8");
         assert_eq!(message(b"hello"), "not JSON: expected value at column 1");

@@ -6,16 +6,15 @@
 //! {"src":"c1","dest":"n0","body":{"type":"echo","msg_id":1,"echo":"hello"}}
 //! ```
 //!
-//! The envelope is parsed once; the body is carried as raw text, so that what nodes say to each
-//! other arrives byte for byte as it was sent. Only bodies that reach a client are opened, as
-//! [`Reply`].
+//! The envelope is parsed once. The body is kept as raw JSON, so that messages between nodes are
+//! delivered byte for byte. Only the bodies that reach a client are fully parsed, into a [`Reply`].
 //!
-//! - [`Envelope`]: one line, borrowed, its body raw.
-//! - [`BodyHead`]: the three fields that every body may have.
-//! - [`Request`] and [`Reply`]: what clients send, and what they receive, read by its fields.
-//! - [`ERRORS`]: the registry of error codes and whether each is definite.
-//! - [`Service`]: what nodes can ask beside each other.
-//! - [`number`]: numbers compared by value however large they are.
+//! - [`Envelope`]: a message that borrows from its line and leaves the body unparsed.
+//! - [`BodyHeader`]: the `type`, `msg_id` and `in_reply_to` fields of a body.
+//! - [`Request`] and [`Reply`]: the bodies that clients send and receive.
+//! - [`ERROR_CODES`]: the error codes, and whether each is definite.
+//! - [`Service`]: the built-in services that nodes can call.
+//! - [`number`]: exact comparison of arbitrary-precision JSON numbers.
 
 mod body;
 mod envelope;
@@ -24,9 +23,9 @@ pub mod number;
 mod reply;
 mod service;
 
-pub use body::{Body, BodyHead, Request, init_request};
+pub use body::{Body, BodyHeader, Request, init_request};
 pub use envelope::{Envelope, EnvelopeError};
-pub use error::{ERRORS, ErrorDef, error_by_code};
-pub use reply::{Reply, Spelling};
+pub use error::{ERROR_CODES, ErrorDef, error_by_code};
+pub use reply::{FieldEncoding, Reply};
 pub use serde_json::value::RawValue;
 pub use service::Service;

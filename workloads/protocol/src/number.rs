@@ -1,14 +1,14 @@
-//! Numbers compared by value, however they are written and however large they are.
+//! Exact comparison of JSON numbers, regardless of notation or magnitude.
 //!
-//! JSON numbers are kept as text (serde_json's `arbitrary_precision`), so that a timestamp or a
-//! 128-bit id passes through unchanged. Equality of values must then not be equality of texts:
-//! `1`, `1.0` and `1e0` are the same number.
+//! JSON numbers are stored as strings (serde_json's `arbitrary_precision`), so that a timestamp or
+//! a 128-bit ID passes through unchanged. Comparing those strings would be wrong, because `1`,
+//! `1.0` and `1e0` are the same number.
 
 use std::cmp::Ordering;
 
 use serde_json::{Number, Value};
 
-/// Compares two numbers exactly by value, in time linear in their digits.
+/// Compares two numbers exactly by value, in time linear in the number of digits.
 #[must_use]
 pub fn compare(a: &Number, b: &Number) -> Ordering {
     if let (Some(a), Some(b)) = (a.as_i128(), b.as_i128()) {
@@ -17,44 +17,51 @@ pub fn compare(a: &Number, b: &Number) -> Ordering {
     Decimal::parse(a.as_str()).compare(&Decimal::parse(b.as_str()))
 }
 
-/// A JSON value as a whole number that is not negative, however it is written: `3`, `3.0`, `3e0`.
+/// Converts a JSON number to `u64` if it is a non-negative integer in any notation, such as `3`,
+/// `3.0` or `3e0`.
 #[must_use]
-pub fn whole(value: &Value) -> Option<u64> {
+pub fn to_u64(value: &Value) -> Option<u64> {
     let number = value.as_number()?;
     number.as_u64().or_else(|| {
-        let near = number.as_f64()?.trunc();
-        // Beyond 2^53 a float may be a neighbour; the comparison is exact.
-        let candidate = (0.0..1.8e19).contains(&near).then_some(near as u64)?;
+        let truncated = number.as_f64()?.trunc();
+        // Above 2^53, the float may have been rounded to another integer, so verify it exactly.
+        let candidate = (0.0..1.8e19)
+            .contains(&truncated)
+            .then_some(truncated as u64)?;
         compare(number, &candidate.into())
             .is_eq()
             .then_some(candidate)
     })
 }
 
-/// Whether a JSON value is a number with a decimal point or an exponent, such as `3.0`.
+/// Returns `true` if `value` is a number written with a decimal point or an exponent, such as
+/// `3.0`.
 #[must_use]
-pub fn has_point(value: &Value) -> bool {
+pub fn is_float(value: &Value) -> bool {
     let number = value.as_number();
     number.is_some_and(|number| number.as_str().contains(['.', 'e', 'E']))
 }
 
-/// Whether two JSON values are equal, numbers by value and object fields in any order.
+/// Returns `true` if two JSON values are deeply equal. Numbers are compared by value, and the order
+/// of object fields is ignored.
 #[must_use]
-pub fn same(a: &Value, b: &Value) -> bool {
+pub fn json_eq(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => compare(a, b).is_eq(),
         (Value::Array(a), Value::Array(b)) => {
-            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| same(a, b))
+            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| json_eq(a, b))
         }
         (Value::Object(a), Value::Object(b)) => {
-            a.len() == b.len() && a.iter().all(|(k, v)| b.get(k).is_some_and(|w| same(v, w)))
+            a.len() == b.len()
+                && a.iter()
+                    .all(|(k, v)| b.get(k).is_some_and(|w| json_eq(v, w)))
         }
         _ => a == b,
     }
 }
 
-/// A decimal number as sign, digits without leading or trailing zeros, and the power of ten of
-/// the first digit: 0.digits * 10^exponent.
+/// A normalized decimal number with the magnitude `0.digits * 10^exponent`. `digits` has no leading
+/// or trailing zeros, and is empty for zero.
 struct Decimal {
     negative: bool,
     digits: Vec<u8>,
@@ -68,19 +75,19 @@ impl Decimal {
             None => (false, text),
         };
         let (mantissa, power) = match text.split_once(['e', 'E']) {
-            // An exponent beyond i64 is a number beyond any use; saturate.
+            // An exponent that overflows `i64` saturates. Such numbers do not occur in practice.
             Some((m, p)) => (m, parse_exponent(p)),
             None => (text, 0),
         };
-        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-        let all: Vec<u8> = whole.bytes().chain(fraction.bytes()).collect();
+        let (integer, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+        let all: Vec<u8> = integer.bytes().chain(fraction.bytes()).collect();
         let leading = all.iter().take_while(|d| **d == b'0').count();
         let mut digits = all[leading..].to_vec();
         while digits.last() == Some(&b'0') {
             digits.pop();
         }
         let exponent = power
-            .saturating_add(whole.len() as i64)
+            .saturating_add(integer.len() as i64)
             .saturating_sub(leading as i64);
         let zero = digits.is_empty();
         Self {
@@ -106,7 +113,7 @@ impl Decimal {
             (false, true) => return Ordering::Greater,
             (false, false) => {}
         }
-        // Digits without trailing zeros compare as text once the first digits are aligned.
+        // With equal exponents and no trailing zeros, lexicographic order is numeric order.
         self.exponent
             .cmp(&other.exponent)
             .then_with(|| self.digits.cmp(&other.digits))
@@ -128,7 +135,7 @@ mod tests {
     use proptest::prelude::*;
 
     fn number(text: &str) -> Number {
-        serde_json::from_str(text).expect("a number")
+        serde_json::from_str(text).expect("valid JSON number")
     }
 
     fn order(a: &str, b: &str) -> Ordering {
@@ -136,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_value_in_several_spellings() {
+    fn equal_across_notations() {
         for (a, b) in [
             ("1", "1.0"),
             ("100", "1e2"),
@@ -148,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_beyond_what_a_float_can_hold() {
+    fn exact_beyond_f64_precision() {
         assert_eq!(
             order("9007199254740993", "9007199254740992.0"),
             Ordering::Greater
@@ -165,22 +172,22 @@ mod tests {
     }
 
     #[test]
-    fn whole_numbers_in_several_spellings() {
-        let whole_of = |text: &str| whole(&serde_json::from_str(text).expect("json"));
-        assert_eq!(whole_of("3"), Some(3));
-        assert_eq!(whole_of("3.0"), Some(3));
-        assert_eq!(whole_of("2e2"), Some(200));
+    fn to_u64_accepts_any_integer_notation() {
+        let parse_u64 = |text: &str| to_u64(&serde_json::from_str(text).expect("valid JSON"));
+        assert_eq!(parse_u64("3"), Some(3));
+        assert_eq!(parse_u64("3.0"), Some(3));
+        assert_eq!(parse_u64("2e2"), Some(200));
         for text in ["3.5", "-1", "\"3\"", "null", "1e99"] {
-            assert_eq!(whole_of(text), None, "{text}");
+            assert_eq!(parse_u64(text), None, "{text}");
         }
     }
 
     #[test]
-    fn values_are_compared_in_depth() {
-        let a: Value = serde_json::from_str(r#"{"a":[1,{"b":2.0}],"c":null}"#).expect("json");
-        let b: Value = serde_json::from_str(r#"{"c":null,"a":[1.0,{"b":2}]}"#).expect("json");
-        assert!(same(&a, &b));
-        assert!(!same(&a, &Value::Null));
+    fn json_eq_is_deep() {
+        let a: Value = serde_json::from_str(r#"{"a":[1,{"b":2.0}],"c":null}"#).expect("valid JSON");
+        let b: Value = serde_json::from_str(r#"{"c":null,"a":[1.0,{"b":2}]}"#).expect("valid JSON");
+        assert!(json_eq(&a, &b));
+        assert!(!json_eq(&a, &Value::Null));
     }
 
     proptest! {
@@ -193,8 +200,8 @@ mod tests {
 
         #[test]
         fn agrees_with_floats(a in -1e9..1e9f64, b in -1e9..1e9f64) {
-            let written = order(&format!("{a}"), &format!("{b}"));
-            prop_assert_eq!(Some(written), a.partial_cmp(&b));
+            let ordering = order(&format!("{a}"), &format!("{b}"));
+            prop_assert_eq!(Some(ordering), a.partial_cmp(&b));
         }
     }
 }

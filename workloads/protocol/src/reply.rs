@@ -1,9 +1,11 @@
-//! Replies to clients, read field by field as plain programs write them.
+//! Lenient accessors for the responses that clients receive.
 //!
-//! Languages spell the same thing differently. An empty list of Go is `null`, and so is one of C++
-//! to which nothing was added; a whole number that went through a `double` is `3.0`; `omitempty`
-//! and Protocol Buffers leave out what is empty. All of these are taken, and each field remembers
-//! its [`Spelling`], because stricter readers refuse some. A number in quotes stays a text.
+//! JSON libraries encode the same value in different ways. Go and C++ write an empty list as
+//! `null`. An integer that passed through a `double` becomes `3.0`. Go's `omitempty` and Protocol
+//! Buffers omit empty fields.
+//!
+//! All of these are accepted. The [`FieldEncoding`] of each field is recorded, because stricter
+//! clients reject some of them. A quoted number is not accepted as a number.
 
 use std::cell::RefCell;
 
@@ -11,38 +13,39 @@ use serde_json::Value;
 
 use crate::{Body, number};
 
-/// How a program spelt a field.
+/// The way a node encoded a field of a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Spelling {
-    /// As the protocol has it.
-    Plain,
-    /// `null` for an empty list.
+pub enum FieldEncoding {
+    /// The encoding that the protocol specifies.
+    Canonical,
+    /// `null` instead of an empty list or object.
     Null,
-    /// `3.0` for 3, also in a list.
-    Decimal,
-    /// Not at all, which is right for something empty only.
-    LeftOut,
+    /// An integer written as a float, such as `3.0`. Also applies to a list that contains a float.
+    Float,
+    /// The field was omitted, which is correct only if its value is empty, zero or `false`.
+    Omitted,
 }
 
-/// What a client received in answer to its request.
+/// The body of a response to a client request. The typed accessors record how each field was
+/// encoded.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Reply {
-    /// The whole body, also `in_reply_to` and whatever else the node put there.
+    /// The complete body, including `in_reply_to` and any extra fields.
     pub body: Body,
-    read: RefCell<Vec<(&'static str, Spelling)>>,
+    encodings: RefCell<Vec<(&'static str, FieldEncoding)>>,
 }
 
 impl Reply {
-    /// A reply with this body, of which nothing was read.
+    /// Wraps a parsed response body.
     #[must_use]
     pub fn new(body: Body) -> Self {
         Self {
             body,
-            read: RefCell::default(),
+            encodings: RefCell::default(),
         }
     }
 
-    /// The reply's type; empty when the field is missing or not a string.
+    /// Returns the `type` field, or an empty string if it is missing or not a string.
     #[must_use]
     pub fn kind(&self) -> &str {
         self.body
@@ -51,101 +54,108 @@ impl Reply {
             .unwrap_or_default()
     }
 
-    /// The code of an error reply: `None` for other types, 13 (crash, indefinite) when an error
-    /// has no usable code, because nothing can then be said about whether the request took effect.
+    /// Returns the code of an error response, or `None` for any other type of response.
+    ///
+    /// An error without a valid code is treated as 13 (`crash`, indefinite), because the request
+    /// may or may not have taken effect.
     #[must_use]
     pub fn error_code(&self) -> Option<i64> {
         let code = || {
             let code = self.body.get("code")?;
             code.as_i64()
-                .or_else(|| number::whole(code)?.try_into().ok())
+                .or_else(|| number::to_u64(code)?.try_into().ok())
         };
         (self.kind() == "error").then(|| code().unwrap_or(13))
     }
 
-    /// A field of the reply as it stands there.
+    /// Returns the value of `field` without conversion, and without recording its encoding.
     #[must_use]
     pub fn get(&self, field: &str) -> Option<&Value> {
         self.body.get(field)
     }
 
-    /// A list; `null` and nothing at all are empty ones.
+    /// Returns the list in `field`. A missing or `null` field counts as an empty list.
     ///
     /// # Errors
-    /// What was expected instead, to be read after "expected ".
-    pub fn list(&self, field: &'static str) -> Result<&[Value], String> {
-        let (spelling, items) = match self.body.get(field) {
-            Some(Value::Array(items)) if items.iter().any(number::has_point) => {
-                (Spelling::Decimal, &items[..])
+    ///
+    /// If the field has another type, returns a phrase that completes "expected ...".
+    pub fn get_list(&self, field: &'static str) -> Result<&[Value], String> {
+        let (encoding, items) = match self.body.get(field) {
+            Some(Value::Array(items)) if items.iter().any(number::is_float) => {
+                (FieldEncoding::Float, &items[..])
             }
-            Some(Value::Array(items)) => (Spelling::Plain, &items[..]),
-            Some(Value::Null) => (Spelling::Null, &[][..]),
-            None => (Spelling::LeftOut, &[][..]),
+            Some(Value::Array(items)) => (FieldEncoding::Canonical, &items[..]),
+            Some(Value::Null) => (FieldEncoding::Null, &[][..]),
+            None => (FieldEncoding::Omitted, &[][..]),
             Some(_) => return Err(format!("a list in `{field}`")),
         };
-        self.note(field, spelling);
+        self.record_encoding(field, encoding);
         Ok(items)
     }
 
-    /// The entries of an object; `null` and nothing at all have none.
+    /// Returns the entries of the object in `field`. A missing or `null` field counts as an empty
+    /// object.
     ///
     /// # Errors
-    /// What was expected instead, to be read after "expected ".
-    pub fn map(
+    ///
+    /// If the field has another type, returns a phrase that completes "expected ...".
+    pub fn get_map(
         &self,
         field: &'static str,
     ) -> Result<impl Iterator<Item = (&String, &Value)>, String> {
-        let (spelling, entries) = match self.body.get(field) {
-            Some(Value::Object(entries)) => (Spelling::Plain, Some(entries)),
-            Some(Value::Null) => (Spelling::Null, None),
-            None => (Spelling::LeftOut, None),
+        let (encoding, entries) = match self.body.get(field) {
+            Some(Value::Object(entries)) => (FieldEncoding::Canonical, Some(entries)),
+            Some(Value::Null) => (FieldEncoding::Null, None),
+            None => (FieldEncoding::Omitted, None),
             Some(_) => return Err(format!("an object in `{field}`")),
         };
-        self.note(field, spelling);
+        self.record_encoding(field, encoding);
         Ok(entries.into_iter().flatten())
     }
 
-    /// A whole number, read by its value; nothing at all is 0.
+    /// Returns the integer in `field`, converted by `convert`. A missing field counts as zero.
     ///
     /// # Errors
-    /// What was expected instead, to be read after "expected ".
-    pub fn whole<T: Default>(
+    ///
+    /// If the conversion fails, returns a phrase that completes "expected ...".
+    pub fn get_integer<T: Default>(
         &self,
         field: &'static str,
-        read: impl FnOnce(&Value) -> Option<T>,
+        convert: impl FnOnce(&Value) -> Option<T>,
     ) -> Result<T, String> {
-        let (spelling, number) = match self.body.get(field) {
-            None => (Spelling::LeftOut, Some(T::default())),
-            Some(value) if number::has_point(value) => (Spelling::Decimal, read(value)),
-            Some(value) => (Spelling::Plain, read(value)),
+        let (encoding, number) = match self.body.get(field) {
+            None => (FieldEncoding::Omitted, Some(T::default())),
+            Some(value) if number::is_float(value) => (FieldEncoding::Float, convert(value)),
+            Some(value) => (FieldEncoding::Canonical, convert(value)),
         };
         let number = number.ok_or_else(|| format!("a whole number in `{field}`"))?;
-        self.note(field, spelling);
+        self.record_encoding(field, encoding);
         Ok(number)
     }
 
-    /// A truth value; nothing at all is `false`.
+    /// Returns the boolean in `field`. A missing field counts as `false`.
     ///
     /// # Errors
-    /// What was expected instead, to be read after "expected ".
-    pub fn truth(&self, field: &'static str) -> Result<bool, String> {
-        let (spelling, truth) = match self.body.get(field) {
-            None => (Spelling::LeftOut, false),
-            Some(Value::Bool(truth)) => (Spelling::Plain, *truth),
+    ///
+    /// If the field has another type, returns a phrase that completes "expected ...".
+    pub fn get_bool(&self, field: &'static str) -> Result<bool, String> {
+        let (encoding, value) = match self.body.get(field) {
+            None => (FieldEncoding::Omitted, false),
+            Some(Value::Bool(value)) => (FieldEncoding::Canonical, *value),
             Some(_) => return Err(format!("true or false in `{field}`")),
         };
-        self.note(field, spelling);
-        Ok(truth)
+        self.record_encoding(field, encoding);
+        Ok(value)
     }
 
-    fn note(&self, field: &'static str, spelling: Spelling) {
-        self.read.borrow_mut().push((field, spelling));
+    fn record_encoding(&self, field: &'static str, encoding: FieldEncoding) {
+        self.encodings.borrow_mut().push((field, encoding));
     }
 
-    /// The fields that were read, and how each was spelt.
+    /// Returns the name and the encoding of each field that was read with a typed accessor.
     #[must_use]
-    pub fn spellings(self) -> Vec<(&'static str, Spelling)> {
-        self.read.into_inner()
+    pub fn into_encodings(self) -> Vec<(&'static str, FieldEncoding)> {
+        self.encodings.into_inner()
     }
 }
 
@@ -154,59 +164,60 @@ mod tests {
     use super::*;
 
     fn reply(text: &str) -> Reply {
-        Reply::new(serde_json::from_str(text).expect("json"))
+        Reply::new(serde_json::from_str(text).expect("valid JSON"))
     }
 
     #[test]
     fn an_error_without_a_code_is_indefinite() {
-        for (code, read) in [("20", 20), ("20.0", 20), ("\"20\"", 13), ("null", 13)] {
+        for (code, expected) in [("20", 20), ("20.0", 20), ("\"20\"", 13), ("null", 13)] {
             let error = format!(r#"{{"type":"error","code":{code}}}"#);
-            assert_eq!(reply(&error).error_code(), Some(read), "{code}");
+            assert_eq!(reply(&error).error_code(), Some(expected), "{code}");
         }
         assert_eq!(reply(r#"{"type":"add_ok"}"#).error_code(), None);
     }
 
-    /// What a field of this text is read as, and how it was spelt.
-    fn spelt<T>(
+    /// Reads a field `x` whose JSON is `text`, and returns its value and encoding. An empty `text`
+    /// omits the field.
+    fn read_field<T>(
         text: &str,
         read: impl FnOnce(&Reply) -> Result<T, String>,
-    ) -> Result<(T, Spelling), String> {
+    ) -> Result<(T, FieldEncoding), String> {
         let body = match text {
             "" => "{}".to_owned(),
             text => format!(r#"{{"x":{text}}}"#),
         };
         let reply = reply(&body);
         let value = read(&reply)?;
-        let spellings = reply.spellings();
-        assert_eq!(spellings.len(), 1, "{text}");
-        Ok((value, spellings[0].1))
+        let encodings = reply.into_encodings();
+        assert_eq!(encodings.len(), 1, "{text}");
+        Ok((value, encodings[0].1))
     }
 
     #[test]
-    fn lists_as_languages_write_them() {
-        let length = |text: &str| spelt(text, |reply| Ok(reply.list("x")?.len()));
-        assert_eq!(length("[1,2]"), Ok((2, Spelling::Plain)));
-        assert_eq!(length("[1,2.0]"), Ok((2, Spelling::Decimal)));
-        assert_eq!(length("null"), Ok((0, Spelling::Null)));
-        assert_eq!(length(""), Ok((0, Spelling::LeftOut)));
+    fn accepts_lenient_list_encodings() {
+        let length = |text: &str| read_field(text, |reply| Ok(reply.get_list("x")?.len()));
+        assert_eq!(length("[1,2]"), Ok((2, FieldEncoding::Canonical)));
+        assert_eq!(length("[1,2.0]"), Ok((2, FieldEncoding::Float)));
+        assert_eq!(length("null"), Ok((0, FieldEncoding::Null)));
+        assert_eq!(length(""), Ok((0, FieldEncoding::Omitted)));
         for text in ["{}", "\"\"", "0", "false"] {
             assert_eq!(length(text), Err("a list in `x`".to_owned()), "{text}");
         }
     }
 
     #[test]
-    fn numbers_and_truths_as_languages_write_them() {
-        let whole = |text: &str| spelt(text, |reply| reply.whole("x", number::whole));
-        assert_eq!(whole("3"), Ok((3, Spelling::Plain)));
-        assert_eq!(whole("3.0"), Ok((3, Spelling::Decimal)));
-        assert_eq!(whole("1e3"), Ok((1000, Spelling::Decimal)));
-        assert_eq!(whole(""), Ok((0, Spelling::LeftOut)));
+    fn accepts_lenient_integer_and_bool_encodings() {
+        let integer = |text: &str| read_field(text, |reply| reply.get_integer("x", number::to_u64));
+        assert_eq!(integer("3"), Ok((3, FieldEncoding::Canonical)));
+        assert_eq!(integer("3.0"), Ok((3, FieldEncoding::Float)));
+        assert_eq!(integer("1e3"), Ok((1000, FieldEncoding::Float)));
+        assert_eq!(integer(""), Ok((0, FieldEncoding::Omitted)));
         for text in ["\"3\"", "3.5", "null", "[]"] {
-            assert_eq!(whole(text), Err("a whole number in `x`".to_owned()));
+            assert_eq!(integer(text), Err("a whole number in `x`".to_owned()));
         }
-        let truth = |text: &str| spelt(text, |reply| reply.truth("x"));
-        assert_eq!(truth("true"), Ok((true, Spelling::Plain)));
-        assert_eq!(truth(""), Ok((false, Spelling::LeftOut)));
-        assert!(truth("1").is_err() && truth("null").is_err());
+        let boolean = |text: &str| read_field(text, |reply| reply.get_bool("x"));
+        assert_eq!(boolean("true"), Ok((true, FieldEncoding::Canonical)));
+        assert_eq!(boolean(""), Ok((false, FieldEncoding::Omitted)));
+        assert!(boolean("1").is_err() && boolean("null").is_err());
     }
 }

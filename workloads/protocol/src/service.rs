@@ -1,6 +1,6 @@
-//! The services that nodes can ask, by Maelstrom's names.
+//! The built-in services that nodes can call. They have the same names as in Maelstrom.
 
-/// A participant that is part of the harness and answers requests of nodes.
+/// A service that the harness provides to nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Service {
     /// A linearizable key-value store.
@@ -14,10 +14,10 @@ pub enum Service {
 }
 
 impl Service {
-    /// All of them; `service as usize` is the position here.
+    /// All services, indexed by `service as usize`.
     pub const ALL: [Self; 4] = [Self::LinKv, Self::SeqKv, Self::LwwKv, Self::LinTso];
 
-    /// Its address.
+    /// Returns the name of the service, which is also its address in messages.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -28,15 +28,17 @@ impl Service {
         }
     }
 
-    /// The service at an address.
+    /// Returns the service with the given address, if any.
     #[must_use]
-    pub fn at(address: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|one| one.name() == address)
+    pub fn from_address(address: &str) -> Option<Self> {
+        Self::ALL
+            .into_iter()
+            .find(|service| service.name() == address)
     }
 
-    /// Whether it may answer from an outdated state.
+    /// Returns `true` if the service is not linearizable, and so may return stale data.
     #[must_use]
-    pub fn is_weak(self) -> bool {
+    pub fn allows_stale_reads(self) -> bool {
         matches!(self, Self::SeqKv | Self::LwwKv)
     }
 }

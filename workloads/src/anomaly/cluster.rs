@@ -1,9 +1,9 @@
-//! What can be found wrong with clusters of programs.
+//! Anomalies of cluster runs.
 
 use super::AnomalyDef;
 
-/// All anomalies of scenarios, by subject.
-pub const OF_CLUSTERS: &[AnomalyDef] = &[
+/// The anomalies that cluster scenarios can report.
+pub const CLUSTER_ANOMALIES: &[AnomalyDef] = &[
     AnomalyDef {
         name: "no-program",
         meaning: "A program's directory does not exist. The directory passed to `--dir` must \

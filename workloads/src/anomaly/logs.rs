@@ -1,9 +1,9 @@
-//! What can be found wrong with logs that are sent to and polled.
+//! Anomalies of Kafka-style append-only logs.
 
 use super::AnomalyDef;
 
-/// The anomalies of the workload `kafka`.
-pub(super) const OF_LOGS: &[AnomalyDef] = &[
+/// The anomalies that the `kafka` workload can report.
+pub(super) const KAFKA_ANOMALIES: &[AnomalyDef] = &[
     AnomalyDef {
         name: "inconsistent-offsets",
         meaning: "Two messages have the same offset in one key's log. Common causes include \

@@ -1,6 +1,6 @@
-//! What can be found wrong, as data: the texts behind `explain`, `list anomalies` and their page.
+//! The catalogue of anomalies, used by `explain`, `list anomalies` and the generated documentation.
 //!
-//! What is wrong on the wire is described in [`crate::problem`].
+//! Protocol violations are catalogued in [`crate::problem`].
 
 mod cluster;
 mod logs;
@@ -8,35 +8,36 @@ mod raft;
 mod recorded;
 mod transactions;
 
-pub use cluster::OF_CLUSTERS;
-pub use recorded::RECORDED;
+pub use cluster::CLUSTER_ANOMALIES;
+pub use recorded::HISTORY_ANOMALIES;
 
-/// One kind of anomaly.
+/// The documentation for one type of anomaly.
 #[derive(Debug, Clone, Copy)]
 pub struct AnomalyDef {
-    /// Its name, as it stands in verdicts.
+    /// The name used in verdicts, such as `lost-add`.
     pub name: &'static str,
-    /// What it means, and the usual cause.
+    /// An explanation of the anomaly and its usual causes.
     pub meaning: &'static str,
-    /// A history of a few lines that shows it.
+    /// An example history of two to five lines.
     pub example: &'static str,
 }
 
-/// All anomalies, by subject.
+/// Returns all anomaly definitions, grouped by topic.
 pub fn all() -> impl Iterator<Item = &'static AnomalyDef> {
-    let subjects = [
-        ANOMALIES,
-        raft::OF_RAFT,
-        logs::OF_LOGS,
-        transactions::OF_TRANSACTIONS,
-        RECORDED,
-        OF_CLUSTERS,
+    let groups = [
+        GENERAL_ANOMALIES,
+        raft::RAFT_ANOMALIES,
+        logs::KAFKA_ANOMALIES,
+        transactions::TRANSACTION_ANOMALIES,
+        HISTORY_ANOMALIES,
+        CLUSTER_ANOMALIES,
     ];
-    subjects.into_iter().flatten()
+    groups.into_iter().flatten()
 }
 
-/// All anomalies that checks find in the histories of runs, by subject.
-pub const ANOMALIES: &[AnomalyDef] = &[
+/// The anomalies of the basic workloads and of the general checks, such as availability and
+/// latency.
+pub const GENERAL_ANOMALIES: &[AnomalyDef] = &[
     AnomalyDef {
         name: "echo-mismatch",
         meaning: "The response does not contain the value that was sent in the request. Common \
@@ -422,11 +423,11 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_name_is_explained_once() {
-        let on_the_wire = Problem::ALL.iter().map(|problem| problem.def().name);
-        let all: Vec<&str> = all().map(|def| def.name).chain(on_the_wire).collect();
-        let different: BTreeSet<&str> = all.iter().copied().collect();
-        assert_eq!(all.len(), different.len());
+    fn names_are_unique() {
+        let problem_names = Problem::ALL.iter().map(|problem| problem.def().name);
+        let all: Vec<&str> = all().map(|def| def.name).chain(problem_names).collect();
+        let distinct: BTreeSet<&str> = all.iter().copied().collect();
+        assert_eq!(all.len(), distinct.len());
     }
 
     #[test]

@@ -1,9 +1,9 @@
-//! What can be found wrong in the messages of Raft.
+//! Anomalies that are detected by inspecting Raft messages.
 
 use super::AnomalyDef;
 
-/// The broken rules of Raft: terms and votes, logs, commitment.
-pub(super) const OF_RAFT: &[AnomalyDef] = &[
+/// Violations of Raft's rules for elections, log replication and commitment.
+pub(super) const RAFT_ANOMALIES: &[AnomalyDef] = &[
     AnomalyDef {
         name: "double-vote",
         meaning: "A node voted for two candidates in the same term, so both could be elected. A \

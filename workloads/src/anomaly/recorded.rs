@@ -1,10 +1,11 @@
-//! What can be found wrong with recorded histories, drawn as [`checker::recorded::read_notation`]
-//! reads it.
+//! Anomalies of recorded histories. The examples use the diagram notation that
+//! [`checker::recorded::read_diagram`] parses.
 
 use super::AnomalyDef;
 
-/// All anomalies that `check` finds, but those that workloads find as well.
-pub const RECORDED: &[AnomalyDef] = &[
+/// The anomalies that `splitbrain check` can report, except those that are already defined for a
+/// workload.
+pub const HISTORY_ANOMALIES: &[AnomalyDef] = &[
     AnomalyDef {
         name: "thin-air-read",
         meaning: "A read returned a value that was never written. The read may have returned \
@@ -238,38 +239,38 @@ pub const RECORDED: &[AnomalyDef] = &[
 #[cfg(test)]
 mod tests {
     use super::*;
-    use checker::judge::{ModelKind, Settings, level_report};
-    use checker::recorded::{History, read_notation};
+    use checker::judge::{ModelKind, Settings, build_level_report};
+    use checker::recorded::{History, read_diagram};
     use checker::search::Budget;
 
-    /// What all models and all levels say of a history.
-    fn kinds(history: &History) -> Vec<&'static str> {
-        let judge = |named: ModelKind| named.judge(&Settings::default(), history, &Budget::AMPLE);
-        let judgements = ModelKind::ALL
+    /// Returns the kinds of the violations that any model or consistency level finds in `history`.
+    fn violation_kinds(history: &History) -> Vec<&'static str> {
+        let check = |model: ModelKind| model.check(&Settings::default(), history, &Budget::DEFAULT);
+        let reports = ModelKind::ALL
             .into_iter()
-            .filter_map(|named| judge(named).ok());
-        let violations = judgements.flat_map(|judgement| judgement.violations);
-        let levels = level_report(history, &Settings::default(), None, &Budget::AMPLE)
+            .filter_map(|model| check(model).ok());
+        let violations = reports.flat_map(|report| report.violations);
+        let levels = build_level_report(history, &Settings::default(), None, &Budget::DEFAULT)
             .map(|level_report| level_report.levels);
         let levels = levels.unwrap_or_default().into_iter();
-        let of_levels = levels.filter_map(|level| level.violation);
+        let level_violations = levels.filter_map(|level| level.violation);
         violations
-            .chain(of_levels)
+            .chain(level_violations)
             .map(|violation| violation.kind)
             .collect()
     }
 
     #[test]
-    fn every_example_is_found() {
-        let mut wrong = Vec::new();
-        for def in RECORDED {
-            let (history, error) = read_notation(def.example);
+    fn every_example_triggers_its_anomaly() {
+        let mut undetected = Vec::new();
+        for def in HISTORY_ANOMALIES {
+            let (history, error) = read_diagram(def.example);
             assert_eq!(error, None, "{}", def.name);
-            let kinds = kinds(&history);
+            let kinds = violation_kinds(&history);
             if !kinds.contains(&def.name) {
-                wrong.push((def.name, kinds));
+                undetected.push((def.name, kinds));
             }
         }
-        assert!(wrong.is_empty(), "{wrong:#?}");
+        assert!(undetected.is_empty(), "{undetected:#?}");
     }
 }

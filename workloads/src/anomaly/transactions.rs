@@ -1,9 +1,9 @@
-//! What can be found wrong with transactions.
+//! Anomalies of transactional workloads.
 
 use super::AnomalyDef;
 
-/// The anomalies of the models `list-append` and `rw-register` that no other model has.
-pub(super) const OF_TRANSACTIONS: &[AnomalyDef] = &[
+/// The anomalies that are specific to the `list-append` and `rw-register` models.
+pub(super) const TRANSACTION_ANOMALIES: &[AnomalyDef] = &[
     AnomalyDef {
         name: "altered-txn",
         meaning: "The response to a transaction does not match the requested micro-operations. The \

@@ -1,156 +1,168 @@
-//! What clients of `anti-entropy` do: broadcast, ask for digests, and play the other side of syncs.
+//! Generates `anti-entropy` operations. Clients broadcast elements, request digests, and act as the
+//! remote side of syncs.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protocol::{Reply, Request, number};
 use serde_json::{Map, Value, json};
 
-use crate::generator::{ClientView, Generator, Op, Setup};
-use crate::random::Stream;
-use crate::rounds::{ClientQueues, Rounds};
-use crate::values::Values;
+use crate::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
+use crate::random::RandomStream;
+use crate::rounds::{ClientQueues, RoundScheduler};
+use crate::values::ValueGenerator;
 
-/// Numbers that no digest is likely to be, for nodes whose digests are numbers. They fit a float.
-const NO_DIGEST: u64 = 9_007_199_254_000_000;
-/// First all clients ask for digests, and one of each node also broadcasts: so there are digests of
-/// the empty set, of {0}, and of small sets with the same sum or the same number of elements.
-const EARLY_TURNS: u64 = 6;
-/// Maximum number of digests that are remembered for each node.
-const REMEMBERED: usize = 8;
-/// Pairs of sets that weak digests confuse. Added to equal sets, the two sides give the same count,
-/// minimum and concatenation (first pair), or the same count, extremes, sum and xor (second pair).
-/// Order-dependent checksums such as Adler-32 and polynomial hashes distinguish them.
+/// Base value for fake numeric digests. It is unlikely to collide with a real digest, and is exact
+/// as an `f64`.
+const FAKE_DIGEST_BASE: u64 = 9_007_199_254_000_000;
+/// Number of scripted operations per client at the start of a run. All clients request digests, and
+/// one client per node also broadcasts. This yields digests of the empty set, of {0}, and of small
+/// sets with equal sums or sizes.
+const WARMUP_OPS: u64 = 6;
+/// Maximum number of recent digests stored per node.
+const MAX_RECENT_DIGESTS: usize = 8;
+/// Pairs of sets on which weak digests collide. When added to equal sets, the two sides give the
+/// same count, minimum and concatenation (first pair), or the same count, extremes, sum and xor
+/// (second pair). Order-dependent checksums such as Adler-32 and polynomial hashes distinguish
+/// them.
 const COLLISIONS: [[[u64; 2]; 2]; 2] = [
     [[999_990, 99_999_990], [9_999_909, 9_999_990]],
     [[134_196, 135_460], [133_172, 136_484]],
 ];
 
-/// See the module.
-pub(super) struct Clients {
-    nodes: usize,
-    clients: usize,
-    /// By client: how many operations it has drawn.
-    turns: Vec<u64>,
-    values: Values,
-    /// What each node certainly has.
+/// The operation generator for the `anti-entropy` workload.
+pub(super) struct AntiEntropyGenerator {
+    node_count: usize,
+    client_count: usize,
+    /// Number of operations generated for each client.
+    op_counts: Vec<u64>,
+    values: ValueGenerator,
+    /// The elements that each node is known to have.
     known: Vec<BTreeSet<u64>>,
-    /// The last digests of each node.
+    /// The most recent digests of each node.
     digests: Vec<Vec<Value>>,
-    made_up: u64,
-    rounds: Rounds<FinalOp>,
-    /// Whether nodes talked when the current final pass began.
-    nodes_talk: bool,
-    in_final: bool,
+    fake_digest_count: u64,
+    rounds: RoundScheduler<FinalOp>,
+    /// Whether nodes had exchanged any messages when the current final pass started.
+    nodes_communicate: bool,
+    in_final_phase: bool,
     /// Whether the probes for weak digests were sent. They follow the first pass with equal sets.
     has_probed: bool,
-    /// By node: what the current final pass has shown last.
-    shown: BTreeMap<usize, Shown>,
+    /// The latest responses of each node in the current final pass.
+    final_states: BTreeMap<usize, FinalState>,
 }
 
-/// What a node showed in the final phase.
+/// The digest and the elements that a node returned in the final phase.
 #[derive(Debug, Default)]
-struct Shown {
+struct FinalState {
     digest: Option<Value>,
     list: Option<BTreeSet<u64>>,
 }
 
 #[derive(Debug, Clone)]
 enum FinalOp {
-    /// Ask for everything.
+    /// Requests all elements of the node.
     List,
-    /// Give this.
-    Give(BTreeSet<u64>),
+    /// Sends these elements to the node in a sync.
+    Push(BTreeSet<u64>),
     Digest,
-    /// Compare with the digest of this node, without a list.
+    /// Sends a digest-only sync with the digest of the node at this index.
     Compare(usize),
 }
 
-impl Clients {
-    pub(super) fn new(setup: &Setup<'_>) -> Self {
-        let (nodes, clients) = (setup.node_ids.len(), setup.options.client_count());
+impl AntiEntropyGenerator {
+    pub(super) fn new(setup: &RunSetup<'_>) -> Self {
+        let (node_count, client_count) = (setup.node_ids.len(), setup.options.client_count());
         Self {
-            nodes,
-            clients,
-            turns: vec![0; clients],
-            values: Values::new(clients),
-            known: vec![BTreeSet::new(); nodes],
-            digests: vec![Vec::new(); nodes],
-            made_up: 0,
-            rounds: Rounds::default(),
-            nodes_talk: false,
-            in_final: false,
+            node_count,
+            client_count,
+            op_counts: vec![0; client_count],
+            values: ValueGenerator::new(client_count),
+            known: vec![BTreeSet::new(); node_count],
+            digests: vec![Vec::new(); node_count],
+            fake_digest_count: 0,
+            rounds: RoundScheduler::default(),
+            nodes_communicate: false,
+            in_final_phase: false,
             has_probed: false,
-            shown: BTreeMap::new(),
+            final_states: BTreeMap::new(),
         }
     }
 
-    fn readers(&self) -> usize {
-        self.nodes.min(self.clients)
+    fn reader_count(&self) -> usize {
+        self.node_count.min(self.client_count)
     }
 
-    /// A digest that no node has answered, of the type that nodes use. Its owner is a replica
-    /// played by the client.
-    fn made_up_digest(&mut self) -> Value {
-        self.made_up += 1;
-        let mut told = self.digests.iter().flatten();
-        match told.next() {
-            Some(Value::Number(_)) => json!(NO_DIGEST + self.made_up),
-            _ => json!(format!("replica-of-a-client-{}", self.made_up)),
+    /// Returns a new digest that no node has returned, with the same JSON type as the real ones. It
+    /// represents a replica that the client simulates.
+    fn next_fake_digest(&mut self) -> Value {
+        self.fake_digest_count += 1;
+        let mut seen = self.digests.iter().flatten();
+        match seen.next() {
+            Some(Value::Number(_)) => json!(FAKE_DIGEST_BASE + self.fake_digest_count),
+            _ => json!(format!("replica-of-a-client-{}", self.fake_digest_count)),
         }
     }
 
-    fn draw_sync(&mut self, process: ClientView, random: &mut Stream) -> Op {
-        let other = random.below(self.nodes as u64) as usize;
-        let told = random.pick(&self.digests[other]).cloned();
+    fn generate_sync(&mut self, process: ClientContext, random: &mut RandomStream) -> GeneratedOp {
+        let other = random.below(self.node_count as u64) as usize;
+        let other_digest = random.choose(&self.digests[other]).cloned();
         match random.below(10) {
-            // First only the digest, as the exercise has it.
+            // A digest without a list, which is the first step of a sync in the exercise.
             0..4 => {
-                let digest = told.unwrap_or_else(|| self.made_up_digest());
-                sync(&digest, None)
+                let digest = other_digest.unwrap_or_else(|| self.next_fake_digest());
+                sync_op(&digest, None)
             }
-            // Another node's digest with its list. While nodes replicate, clients carry nothing.
-            4..7 if !process.nodes_talk || other == process.node => {
+            // Another node's digest and elements. If the nodes replicate on their own, clients must
+            // not carry elements between them.
+            4..7 if !process.nodes_communicate || other == process.node => {
                 let digest = self.digests[other].last().cloned();
-                let digest = digest.unwrap_or_else(|| self.made_up_digest());
+                let digest = digest.unwrap_or_else(|| self.next_fake_digest());
                 let list = self.known[other].clone();
-                sync(&digest, Some(&list))
+                sync_op(&digest, Some(&list))
             }
-            // A replica of the client's own: it has some of the node's elements and some new.
+            // A simulated replica that has some of the node's elements and some new ones.
             4..9 => {
                 let mut list = self.known[process.node].clone();
-                list.retain(|_| random.chance(1, 2));
+                list.retain(|_| random.random_ratio(1, 2));
                 for _ in 0..random.below(3) {
-                    list.insert(self.values.number(process.slot));
+                    list.insert(self.values.next_number(process.slot));
                 }
-                sync(&self.made_up_digest(), Some(&list))
+                sync_op(&self.next_fake_digest(), Some(&list))
             }
-            _ => sync(&self.made_up_digest(), Some(&BTreeSet::new())),
+            _ => sync_op(&self.next_fake_digest(), Some(&BTreeSet::new())),
         }
     }
 
-    /// What clients do in a phase of a final pass. The first client of each node asks for
-    /// everything; if nodes do not talk, it gives the node what the others have. Then all ask for
-    /// digests, compare them, and ask for everything once more.
+    /// Returns each client's operations for one phase of a final pass, or `None` after the last
+    /// phase.
+    ///
+    /// The first client of each node lists all elements. If the nodes do not communicate, it then
+    /// pushes the elements that only other nodes have. Finally the clients request digests, compare
+    /// them, and list all elements again.
     fn next_phase(&mut self, phase: u32) -> Option<ClientQueues<FinalOp>> {
-        let everyone = |op: FinalOp| (0..self.readers()).map(|_| [op.clone()].into()).collect();
+        let everyone = |op: FinalOp| {
+            (0..self.reader_count())
+                .map(|_| [op.clone()].into())
+                .collect()
+        };
         match phase {
             0 => Some(everyone(FinalOp::List)),
-            1 if self.nodes_talk => Some(ClientQueues::new()),
+            1 if self.nodes_communicate => Some(ClientQueues::new()),
             1 => Some(
-                (0..self.readers())
-                    .map(|n| self.give(n).collect())
+                (0..self.reader_count())
+                    .map(|n| self.push_missing(n).collect())
                     .collect(),
             ),
             2 => Some(everyone(FinalOp::Digest)),
             3 => {
-                let next = |n: usize| (n + 1) % self.readers().max(1);
+                let next = |n: usize| (n + 1) % self.reader_count().max(1);
                 let compare = |n| [FinalOp::Compare(next(n))].into();
-                Some((0..self.readers()).map(compare).collect())
+                Some((0..self.reader_count()).map(compare).collect())
             }
             4 => Some(everyone(FinalOp::List)),
             5 if !self.has_probed && self.have_equal_sets() => {
                 self.has_probed = true;
-                Some((0..self.readers()).map(probes).collect())
+                Some((0..self.reader_count()).map(collision_probes).collect())
             }
             _ => None,
         }
@@ -158,144 +170,169 @@ impl Clients {
 
     /// Returns whether there are several nodes, and all listed the same elements in this pass.
     fn have_equal_sets(&self) -> bool {
-        let list = |node| self.shown.get(&node).and_then(|shown| shown.list.as_ref());
+        let list = |node| {
+            self.final_states
+                .get(&node)
+                .and_then(|state| state.list.as_ref())
+        };
         let is_equal = |node| list(node).is_some() && list(node) == list(0);
-        self.readers() > 1 && (1..self.readers()).all(is_equal)
+        self.reader_count() > 1 && (1..self.reader_count()).all(is_equal)
     }
 
-    /// What others have shown and this node has not.
-    fn give(&self, node: usize) -> impl Iterator<Item = FinalOp> {
-        let mut lacking: BTreeSet<u64> = self.known.iter().flatten().copied().collect();
-        let shown = self.shown.get(&node).and_then(|shown| shown.list.as_ref());
-        let has = shown.cloned().unwrap_or_default();
-        lacking.retain(|element| !has.contains(element));
-        if !lacking.is_empty() {
-            // Also some that it has, so that this is not always just the difference.
-            lacking.extend(has.iter().copied().step_by(2));
+    /// Returns an operation that pushes the known elements that `node` did not list, if there are
+    /// any.
+    fn push_missing(&self, node: usize) -> impl Iterator<Item = FinalOp> {
+        let mut missing: BTreeSet<u64> = self.known.iter().flatten().copied().collect();
+        let listed = self
+            .final_states
+            .get(&node)
+            .and_then(|shown| shown.list.as_ref());
+        let present = listed.cloned().unwrap_or_default();
+        missing.retain(|element| !present.contains(element));
+        if !missing.is_empty() {
+            // Include some elements that the node already has, so that the list is not just the
+            // difference.
+            missing.extend(present.iter().copied().step_by(2));
         }
-        (!lacking.is_empty())
-            .then_some(FinalOp::Give(lacking))
+        (!missing.is_empty())
+            .then_some(FinalOp::Push(missing))
             .into_iter()
     }
 
-    fn take_sync(&mut self, node: usize, op: &Op, reply: &Reply) -> Result<Value, String> {
-        let matched = reply.truth("match")?;
-        let mut answer = Map::new();
-        answer.insert("match".to_owned(), matched.into());
-        // Whether there is more to tell when only digests were compared is left open.
+    fn on_sync_response(
+        &mut self,
+        node: usize,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
+        let matched = reply.get_bool("match")?;
+        let mut response = Map::new();
+        response.insert("match".to_owned(), matched.into());
+        // The other fields are optional in a response to a digest-only sync.
         let has_list = !op.value["remote_messages"].is_null();
-        let is_told = |field: &str| reply.get(field).is_some_and(|told| !told.is_null());
-        if has_list || is_told("transferred") {
-            let transferred = reply.whole("transferred", number::whole)?;
-            answer.insert("transferred".to_owned(), transferred.into());
+        let is_present = |field: &str| reply.get(field).is_some_and(|value| !value.is_null());
+        if has_list || is_present("transferred") {
+            let transferred = reply.get_integer("transferred", number::to_u64)?;
+            response.insert("transferred".to_owned(), transferred.into());
         }
-        if has_list && !matched || is_told("local_messages") {
-            let list = reply.list("local_messages")?;
-            answer.insert("local_messages".to_owned(), list.into());
+        if has_list && !matched || is_present("local_messages") {
+            let list = reply.get_list("local_messages")?;
+            response.insert("local_messages".to_owned(), list.into());
         }
-        let list = answer.get("local_messages");
+        let list = response.get("local_messages");
         if !matched {
-            self.learn(node, op.value.get("remote_messages"));
-            self.learn(node, list);
+            self.add_known(node, op.value.get("remote_messages"));
+            self.add_known(node, list);
         }
-        if let Some(list) = list.filter(|_| self.in_final) {
-            let list = numbers(list).collect();
-            self.shown.entry(node).or_default().list = Some(list);
+        if let Some(list) = list.filter(|_| self.in_final_phase) {
+            let list = parse_integers(list).collect();
+            self.final_states.entry(node).or_default().list = Some(list);
         }
-        Ok(answer.into())
+        Ok(response.into())
     }
 
-    fn learn(&mut self, node: usize, list: Option<&Value>) {
-        self.known[node].extend(list.into_iter().flat_map(numbers));
+    fn add_known(&mut self, node: usize, list: Option<&Value>) {
+        self.known[node].extend(list.into_iter().flat_map(parse_integers));
     }
 }
 
-impl Generator for Clients {
-    fn next(&mut self, process: ClientView, random: &mut Stream) -> Option<Op> {
+impl Generator for AntiEntropyGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let slot = process.slot;
-        self.turns[slot] += 1;
-        match self.turns[slot] {
-            turn if turn > EARLY_TURNS => {}
-            turn if turn % 2 == 0 && slot < self.nodes => {
-                return Some(broadcast(self.values.number(slot)));
+        self.op_counts[slot] += 1;
+        match self.op_counts[slot] {
+            turn if turn > WARMUP_OPS => {}
+            turn if turn % 2 == 0 && slot < self.node_count => {
+                return Some(broadcast_op(self.values.next_number(slot)));
             }
-            _ => return Some(digest()),
+            _ => return Some(digest_op()),
         }
         Some(match random.below(100) {
-            0..38 => broadcast(self.values.number(slot)),
-            38..46 => broadcast(self.values.old_number(slot, random)),
-            46..66 => digest(),
-            _ => self.draw_sync(process, random),
+            0..38 => broadcast_op(self.values.next_number(slot)),
+            38..46 => broadcast_op(self.values.sample_used_number(slot, random)),
+            46..66 => digest_op(),
+            _ => self.generate_sync(process, random),
         })
     }
 
-    fn final_read(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
+    fn next_final_op(
+        &mut self,
+        pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
         if round == 0 && process.slot == 0 {
-            self.in_final = true;
-            self.nodes_talk = process.nodes_talk;
-            self.shown.clear();
+            self.in_final_phase = true;
+            self.nodes_communicate = process.nodes_communicate;
+            self.final_states.clear();
         }
         let mut rounds = std::mem::take(&mut self.rounds);
-        let taken = rounds.next((pass, round), process.slot, |phase| self.next_phase(phase));
+        let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
         self.rounds = rounds;
-        Some(match taken? {
-            FinalOp::List => sync(&self.made_up_digest(), Some(&BTreeSet::new())),
-            FinalOp::Give(list) => sync(&self.made_up_digest(), Some(&list)),
-            FinalOp::Digest => digest(),
+        Some(match next_op? {
+            FinalOp::List => sync_op(&self.next_fake_digest(), Some(&BTreeSet::new())),
+            FinalOp::Push(list) => sync_op(&self.next_fake_digest(), Some(&list)),
+            FinalOp::Digest => digest_op(),
             FinalOp::Compare(node) => {
-                let shown = self.shown.get(&node);
-                let digest = shown.and_then(|shown| shown.digest.clone());
-                sync(&digest.unwrap_or_else(|| self.made_up_digest()), None)
+                let state = self.final_states.get(&node);
+                let digest = state.and_then(|state| state.digest.clone());
+                sync_op(&digest.unwrap_or_else(|| self.next_fake_digest()), None)
             }
         })
     }
 
-    fn value(&mut self, process: ClientView, op: &Op, reply: &Reply) -> Result<Value, String> {
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
         let node = process.node;
         match op.f {
             "broadcast" => {
-                self.known[node].extend(number::whole(&op.value));
+                self.known[node].extend(number::to_u64(&op.value));
                 Ok(op.value.clone())
             }
             "digest" => {
-                let told = reply.get("digest").filter(|digest| !digest.is_null());
-                let told = told.ok_or("a field `digest`")?.clone();
-                let count = reply.whole("count", number::whole)?;
-                if self.in_final {
-                    self.shown.entry(node).or_default().digest = Some(told.clone());
+                let returned = reply.get("digest").filter(|digest| !digest.is_null());
+                let returned = returned.ok_or("a field `digest`")?.clone();
+                let count = reply.get_integer("count", number::to_u64)?;
+                if self.in_final_phase {
+                    self.final_states.entry(node).or_default().digest = Some(returned.clone());
                 }
                 let digests = &mut self.digests[node];
-                if digests.len() == REMEMBERED {
+                if digests.len() == MAX_RECENT_DIGESTS {
                     digests.remove(0);
                 }
-                digests.push(told.clone());
-                Ok(json!({"digest": told, "count": count}))
+                digests.push(returned.clone());
+                Ok(json!({"digest": returned, "count": count}))
             }
-            _ => self.take_sync(node, op, reply),
+            _ => self.on_sync_response(node, op, reply),
         }
     }
 }
 
-/// Returns the requests that give a node one side of each pair in [`COLLISIONS`], ask for its
-/// digest, and make the sets equal again. Nodes get them in lockstep, faster than they can gossip.
-fn probes(node: usize) -> VecDeque<FinalOp> {
+/// Returns the operations that push one side of each pair in [`COLLISIONS`] to a node, request its
+/// digest, and make the sets equal again. Nodes receive them in lockstep, faster than they can
+/// gossip.
+fn collision_probes(node: usize) -> VecDeque<FinalOp> {
     let probe = |pair: &[[u64; 2]; 2]| {
-        let [own, other] = [node % 2, 1 - node % 2].map(|side| FinalOp::Give(pair[side].into()));
+        let [own, other] = [node % 2, 1 - node % 2].map(|side| FinalOp::Push(pair[side].into()));
         [own, FinalOp::Digest, other]
     };
     let ops = COLLISIONS.iter().flat_map(probe);
     ops.chain([FinalOp::Digest, FinalOp::List]).collect()
 }
 
-fn numbers(list: &Value) -> impl Iterator<Item = u64> {
+fn parse_integers(list: &Value) -> impl Iterator<Item = u64> {
     list.as_array()
         .into_iter()
         .flatten()
-        .filter_map(number::whole)
+        .filter_map(number::to_u64)
 }
 
-fn broadcast(number: u64) -> Op {
-    Op {
+fn broadcast_op(number: u64) -> GeneratedOp {
+    GeneratedOp {
         f: "broadcast",
         key: None,
         value: number.into(),
@@ -305,8 +342,8 @@ fn broadcast(number: u64) -> Op {
     }
 }
 
-fn digest() -> Op {
-    Op {
+fn digest_op() -> GeneratedOp {
+    GeneratedOp {
         f: "digest",
         key: None,
         value: Value::Null,
@@ -316,16 +353,16 @@ fn digest() -> Op {
     }
 }
 
-fn sync(remote_digest: &Value, remote_messages: Option<&BTreeSet<u64>>) -> Op {
+fn sync_op(remote_digest: &Value, remote_messages: Option<&BTreeSet<u64>>) -> GeneratedOp {
     let list = json!(remote_messages);
     let request = Request::new("digest_sync").with("remote_digest", remote_digest.clone());
-    Op {
+    GeneratedOp {
         f: "digest_sync",
         key: None,
         value: json!({"remote_digest": remote_digest, "remote_messages": list}),
         request: request.with("remote_messages", list),
         reply_kind: "digest_sync_ok",
-        // Also an answer to an empty list changes nothing, but a list may be taken over.
+        // The node may merge the list into its set, so only a missing or empty list is read-only.
         is_read_only: remote_messages.is_none_or(BTreeSet::is_empty),
     }
 }

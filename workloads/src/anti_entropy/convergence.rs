@@ -1,25 +1,26 @@
-//! The check `convergence`: in the end all nodes have everything that was acknowledged, and equal
-//! digests.
+//! The `convergence` check: at the end of a run, all nodes must have every acknowledged element and
+//! return equal digests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::canonical;
-use checker::run::{Anomaly, CheckResult, Findings, Operation};
+use checker::canonical_json;
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Operation};
 use serde_json::Value;
 
-use super::elements::Set;
-use super::knowledge::{Knowledge, elements};
+use super::elements::BitSet;
+use super::knowledge::{SetTracker, parse_elements};
 use crate::Event;
 use crate::monitor::Monitor;
 
-/// See the module. It looks at the last digest and the last list of each node in the final phase.
+/// Checks convergence, using the last digest and the last list that each node returned in the final
+/// phase.
 #[derive(Debug, Default)]
 pub(super) struct ConvergenceCheck {
     nodes: Vec<String>,
-    knowledge: Knowledge,
+    tracker: SetTracker,
     digests: BTreeMap<String, Operation>,
     lists: BTreeMap<String, Operation>,
-    /// Nodes that did not answer the last request that gave them elements.
+    /// Nodes that did not acknowledge the last request that pushed elements to them.
     unmerged: BTreeSet<String>,
 }
 
@@ -31,86 +32,94 @@ impl ConvergenceCheck {
         }
     }
 
-    fn on_final(&mut self, op: &Operation) {
+    fn on_final_op(&mut self, op: &Operation) {
         let node = op.invocation.node.clone();
         if op.invocation.f == "digest" {
             self.digests.insert(node, op.clone());
             return;
         }
-        let gives = op.invocation.value["remote_messages"].as_array();
-        if gives.is_some_and(|list| !list.is_empty()) {
+        let pushed = op.invocation.value["remote_messages"].as_array();
+        if pushed.is_some_and(|list| !list.is_empty()) {
             self.unmerged.remove(&node);
             if !op.is_ok() {
                 self.unmerged.insert(node);
             }
-        } else if gives.is_some() {
+        } else if pushed.is_some() {
             self.lists.insert(node, op.clone());
         }
     }
 
-    /// What a node listed last, if it answered everything that counts.
-    fn list_of(&self, node: &str) -> Option<(&Operation, Set)> {
+    /// Returns the last list of `node`, provided that its last list, digest and push requests all
+    /// succeeded.
+    fn final_list(&self, node: &str) -> Option<(&Operation, BitSet)> {
         let op = self.lists.get(node)?;
-        let answered = op.is_ok() && self.digests.get(node)?.is_ok();
-        let told = op.completion.value.get("local_messages")?;
-        let numbers = elements(told).filter_map(|e| self.knowledge.names.get(e?));
-        (answered && !self.unmerged.contains(node)).then(|| (op, numbers.collect()))
+        let responded = op.is_ok() && self.digests.get(node)?.is_ok();
+        let listed = op.completion.value.get("local_messages")?;
+        let ids = parse_elements(listed).filter_map(|e| self.tracker.interner.get(e?));
+        (responded && !self.unmerged.contains(node)).then(|| (op, ids.collect()))
     }
 
-    /// The violations, and the nodes that are undecided.
-    fn judge(&self) -> (Findings, Vec<&str>) {
-        let mut findings = Findings::new();
+    /// Returns the anomalies, and the nodes that cannot be checked because a final request did not
+    /// succeed.
+    fn check(&self) -> (AnomalyCollector, Vec<&str>) {
+        let mut anomalies = AnomalyCollector::new();
         let mut undecided = Vec::new();
-        let mut first: Option<(&Operation, Set)> = None;
+        let mut first: Option<(&Operation, BitSet)> = None;
         for node in &self.nodes {
-            let Some((op, list)) = self.list_of(node) else {
+            let Some((op, list)) = self.final_list(node) else {
                 undecided.push(node.as_str());
                 continue;
             };
-            let lost = self.knowledge.acknowledged.minus(&list);
+            let lost = self.tracker.acknowledged.difference(&list);
             if !lost.is_empty() {
-                findings.note(self.lost(op, &lost));
+                anomalies.push(self.lost_element_anomaly(op, &lost));
             }
             match &first {
-                Some(first) => findings.extend(self.differ(first, (op, &list))),
+                Some(first) => anomalies.extend(self.find_divergence(first, (op, &list))),
                 None => first = Some((op, list)),
             }
         }
-        (findings, undecided)
+        (anomalies, undecided)
     }
 
-    fn lost(&self, op: &Operation, lost: &Set) -> Anomaly {
-        let what = format!(
+    fn lost_element_anomaly(&self, op: &Operation, lost: &BitSet) -> Anomaly {
+        let summary = format!(
             "Lost elements: {}'s final set is missing the acknowledged elements {}. Keep \
              comparing digests and transferring the differences until both sides match.",
             op.invocation.node,
-            self.knowledge.names.words(lost),
+            self.tracker.interner.format_set(lost),
         );
-        Anomaly::new("lost-element", what).with_op(op)
+        Anomaly::new("lost-element", summary).with_op(op)
     }
 
-    fn differ(&self, a: &(&Operation, Set), b: (&Operation, &Set)) -> Option<Anomaly> {
+    fn find_divergence(
+        &self,
+        a: &(&Operation, BitSet),
+        b: (&Operation, &BitSet),
+    ) -> Option<Anomaly> {
         let (a_node, b_node) = (&a.0.invocation.node, &b.0.invocation.node);
-        let names = &self.knowledge.names;
+        let interner = &self.tracker.interner;
         if a.1 != *b.1 {
-            let what = format!(
+            let summary = format!(
                 "Replicas diverged: {a_node} and {b_node} have different final sets. Only \
                  {a_node} has {}, and only {b_node} has {}.",
-                names.words(&a.1.minus(b.1)),
-                names.words(&b.1.minus(&a.1)),
+                interner.format_set(&a.1.difference(b.1)),
+                interner.format_set(&b.1.difference(&a.1)),
             );
-            return Some(Anomaly::new("diverged", what).with_op(a.0).with_op(b.0));
+            return Some(Anomaly::new("diverged", summary).with_op(a.0).with_op(b.0));
         }
         let (a, b) = (self.digests.get(a_node)?, self.digests.get(b_node)?);
-        let digest = |op: &Operation| canonical(&op.completion.value["digest"]);
+        let digest = |op: &Operation| canonical_json(&op.completion.value["digest"]);
         (digest(a) != digest(b)).then(|| {
-            let what = format!(
+            let summary = format!(
                 "Digest mismatch: {a_node} and {b_node} have the same final set, but returned \
                  different digests: {} and {}.",
                 digest(a),
                 digest(b),
             );
-            Anomaly::new("digest-mismatch", what).with_op(a).with_op(b)
+            Anomaly::new("digest-mismatch", summary)
+                .with_op(a)
+                .with_op(b)
         })
     }
 }
@@ -121,37 +130,37 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn on_event(&mut self, event: &Event) {
-        self.knowledge.on_event(event);
+        self.tracker.on_event(event);
         if let Event::Complete(op) = event
             && op.invocation.is_final
         {
-            self.on_final(op);
+            self.on_final_op(op);
         }
     }
 
     fn has_converged(&self) -> bool {
-        let (findings, undecided) = self.judge();
-        findings.is_empty() && undecided.is_empty()
+        let (anomalies, undecided) = self.check();
+        anomalies.is_empty() && undecided.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let (findings, undecided) = self.judge();
-        let elements = self.knowledge.acknowledged.len();
-        let result = if findings.is_empty() && !undecided.is_empty() {
-            let what = format!(
+        let (anomalies, undecided) = self.check();
+        let elements = self.tracker.acknowledged.len();
+        let result = if anomalies.is_empty() && !undecided.is_empty() {
+            let summary = format!(
                 "Could not check convergence: {} did not respond to all final requests.",
                 undecided.join(", ")
             );
-            CheckResult::unknown(self.name(), what)
+            CheckResult::unknown(self.name(), summary)
         } else {
-            let otherwise = format!(
+            let pass_summary = format!(
                 "All nodes converged on the same digest and kept every acknowledged element \
                  ({elements} in total)."
             );
-            findings.into_result(self.name(), &otherwise)
+            anomalies.into_result(self.name(), &pass_summary)
         };
         result
-            .if_tested(elements, "no element was acknowledged")
-            .with_figure("elements", Value::from(elements))
+            .require_coverage(elements, "no element was acknowledged")
+            .with_stat("elements", Value::from(elements))
     }
 }

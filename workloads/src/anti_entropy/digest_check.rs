@@ -1,111 +1,111 @@
-//! The check `digest`: equal sets have equal digests, different sets different ones, and counts
-//! are right.
+//! The `digest` check: digests must be equal if and only if the sets are equal, and the reported
+//! counts must be correct.
 
-use checker::canonical;
-use checker::run::{Anomaly, CheckResult, Findings, Operation};
+use checker::canonical_json;
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Operation};
 use protocol::number;
 
-use super::digests::{DigestAnswer, Digests};
-use super::knowledge::{Bounds, Knowledge};
+use super::digests::{DigestIndex, ObservedDigest};
+use super::knowledge::{SetBounds, SetTracker};
 use crate::Event;
 use crate::monitor::Monitor;
-use crate::words::counted;
+use crate::words::pluralize;
 
-/// See the module.
+/// Checks each digest response against the bounds on the node's set and against earlier digests.
 #[derive(Debug, Default)]
 pub(super) struct DigestCheck {
-    knowledge: Knowledge,
-    digests: Digests,
-    findings: Findings,
-    told: u64,
-    exact: u64,
+    tracker: SetTracker,
+    digests: DigestIndex,
+    anomalies: AnomalyCollector,
+    digest_count: u64,
+    exact_set_count: u64,
 }
 
 impl DigestCheck {
-    fn judge(&mut self, op: &Operation, bounds: &Bounds) {
-        let Some(count) = op.completion.value.get("count").and_then(number::whole) else {
+    fn check_digest(&mut self, op: &Operation, bounds: &SetBounds) {
+        let Some(count) = op.completion.value.get("count").and_then(number::to_u64) else {
             return;
         };
-        self.told += 1;
+        self.digest_count += 1;
         if !(bounds.certain.len()..=bounds.possible.len()).contains(&count) {
-            let anomaly = self.wrong_count(op, count, bounds);
-            self.findings.note(anomaly);
+            let anomaly = self.wrong_count_anomaly(op, count, bounds);
+            self.anomalies.push(anomaly);
             return;
         }
-        let told = DigestAnswer {
+        let observed = ObservedDigest {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
-            digest: canonical(&op.completion.value["digest"]),
+            digest: canonical_json(&op.completion.value["digest"]),
             bounds: bounds.with_count(count),
         };
-        self.exact += u64::from(told.bounds.exact().is_some());
-        self.findings.extend(self.mismatch(op, &told));
-        self.digests.remember(told);
+        self.exact_set_count += u64::from(observed.bounds.exact().is_some());
+        self.anomalies.extend(self.find_mismatch(op, &observed));
+        self.digests.insert(observed);
     }
 
-    fn mismatch(&self, op: &Operation, told: &DigestAnswer) -> Option<Anomaly> {
-        let words = |bounds: &Bounds| self.knowledge.names.words(&bounds.certain);
-        let same = self
+    fn find_mismatch(&self, op: &Operation, observed: &ObservedDigest) -> Option<Anomaly> {
+        let format_certain = |bounds: &SetBounds| self.tracker.interner.format_set(&bounds.certain);
+        let collision = self
             .digests
-            .same_digest_other_set(&told.digest, &told.bounds);
-        let other = same.or_else(|| {
-            let other = self.digests.of_set(told.bounds.exact()?)?;
-            (other.digest != told.digest).then_some(other)
+            .find_collision(&observed.digest, &observed.bounds);
+        let other = collision.or_else(|| {
+            let other = self.digests.get_by_set(observed.bounds.exact()?)?;
+            (other.digest != observed.digest).then_some(other)
         })?;
-        let both = match other.node == told.node {
-            true => told.node.clone(),
-            false => format!("{} and {}", other.node, told.node),
+        let nodes = match other.node == observed.node {
+            true => observed.node.clone(),
+            false => format!("{} and {}", other.node, observed.node),
         };
-        let what = if other.digest == told.digest {
-            let only = |one: &Bounds, two: &Bounds| {
-                self.knowledge
-                    .names
-                    .words(&one.certain.minus(&two.possible))
+        let summary = if other.digest == observed.digest {
+            let only_in = |a: &SetBounds, b: &SetBounds| {
+                self.tracker
+                    .interner
+                    .format_set(&a.certain.difference(&b.possible))
             };
             format!(
-                "Digest collision: {both} returned the digest {} for different sets. Only the set \
+                "Digest collision: {nodes} returned the digest {} for different sets. Only the set \
                  at op {} has {}, and only the set at op {} has {}. Hash the sorted elements with \
                  separators, and do not rely on their sum, xor or count.",
-                told.digest,
+                observed.digest,
                 other.op + 1,
-                only(&other.bounds, &told.bounds),
-                told.op + 1,
-                only(&told.bounds, &other.bounds),
+                only_in(&other.bounds, &observed.bounds),
+                observed.op + 1,
+                only_in(&observed.bounds, &other.bounds),
             )
         } else {
             format!(
-                "Digest mismatch: {both} returned different digests for the same set {}: {} (op \
+                "Digest mismatch: {nodes} returned different digests for the same set {}: {} (op \
                  {}) and {} (op {}). Sort the elements before hashing them, and use a hash \
                  function that gives the same result in every process.",
-                words(&told.bounds),
+                format_certain(&observed.bounds),
                 other.digest,
                 other.op + 1,
-                told.digest,
-                told.op + 1,
+                observed.digest,
+                observed.op + 1,
             )
         };
-        let mut anomaly = Anomaly::new("digest-mismatch", what).with_op(op);
+        let mut anomaly = Anomaly::new("digest-mismatch", summary).with_op(op);
         anomaly.ops.push(other.op);
-        if other.node != told.node {
+        if other.node != observed.node {
             anomaly.nodes.push(other.node.clone());
         }
         Some(anomaly)
     }
 
-    fn wrong_count(&self, op: &Operation, count: u64, bounds: &Bounds) -> Anomaly {
-        let (least, most) = (bounds.certain.len(), bounds.possible.len());
-        let expected = match least == most {
-            true => format!("{least}"),
-            false => format!("{least} to {most}"),
+    fn wrong_count_anomaly(&self, op: &Operation, count: u64, bounds: &SetBounds) -> Anomaly {
+        let (min, max) = (bounds.certain.len(), bounds.possible.len());
+        let expected = match min == max {
+            true => format!("{min}"),
+            false => format!("{min} to {max}"),
         };
         let node = &op.invocation.node;
-        let synced = self.knowledge.synced(node);
-        let without = bounds.certain.minus(&synced).len();
-        let (kind, hint) = if count < least && count >= without && !synced.is_empty() {
+        let synced = self.tracker.synced_elements(node);
+        let unsynced_count = bounds.certain.difference(&synced).len();
+        let (kind, hint) = if count < min && count >= unsynced_count && !synced.is_empty() {
             let hint = "The count omits elements received in a sync. After digest_sync, the node \
                         must hold the union of both sets.";
             ("missing-union", hint)
-        } else if count < least {
+        } else if count < min {
             let hint = "Acknowledged elements are missing. To survive a crash, a node must save \
                 its data in its working directory.";
             ("wrong-count", hint)
@@ -113,9 +113,9 @@ impl DigestCheck {
             let hint = "An element that arrives twice must be counted only once.";
             ("wrong-count", hint)
         };
-        let what =
+        let summary =
             format!("Wrong count: {node} returned count {count}, expected {expected}. {hint}");
-        Anomaly::new(kind, what).with_op(op)
+        Anomaly::new(kind, summary).with_op(op)
     }
 }
 
@@ -125,25 +125,25 @@ impl Monitor for DigestCheck {
     }
 
     fn on_event(&mut self, event: &Event) {
-        let bounds = self.knowledge.on_event(event);
+        let bounds = self.tracker.on_event(event);
         if let (Event::Complete(op), Some(bounds)) = (event, bounds)
             && op.invocation.f == "digest"
             && op.is_ok()
         {
-            self.judge(op, &bounds);
+            self.check_digest(op, &bounds);
         }
     }
 
     fn finish(&mut self) -> CheckResult {
-        let otherwise = format!(
+        let pass_summary = format!(
             "Digests matched if and only if the sets were equal ({} checked).",
-            counted(self.told, "digest")
+            pluralize(self.digest_count, "digest")
         );
-        let findings = std::mem::take(&mut self.findings);
-        findings
-            .into_result(self.name(), &otherwise)
-            .if_tested(self.told, "no digest was returned")
-            .with_figure("digests", self.told)
-            .with_figure("digests_of_known_sets", self.exact)
+        let anomalies = std::mem::take(&mut self.anomalies);
+        anomalies
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(self.digest_count, "no digest was returned")
+            .with_stat("digests", self.digest_count)
+            .with_stat("digests_of_known_sets", self.exact_set_count)
     }
 }

@@ -1,45 +1,50 @@
-//! Sets of elements, compact: each element that anybody ever named has a number.
+//! Compact sets of elements. Each element is interned as a small ID, and a set is a bit set of IDs.
 
 use std::collections::BTreeMap;
 
-/// The numbers of elements, in the order in which they were first named.
+/// Assigns consecutive IDs to elements, in order of first appearance.
 #[derive(Debug, Default)]
-pub(super) struct Names {
-    numbers: BTreeMap<u64, usize>,
+pub(super) struct ElementInterner {
+    ids: BTreeMap<u64, usize>,
     elements: Vec<u64>,
 }
 
-impl Names {
-    /// The number of an element; it gets one if it has none.
-    pub(super) fn name(&mut self, element: u64) -> usize {
-        *self.numbers.entry(element).or_insert_with(|| {
+impl ElementInterner {
+    /// Returns the ID of `element`, assigning a new one if necessary.
+    pub(super) fn intern(&mut self, element: u64) -> usize {
+        *self.ids.entry(element).or_insert_with(|| {
             self.elements.push(element);
             self.elements.len() - 1
         })
     }
 
-    /// The number of an element, if it was named.
+    /// Returns the ID of `element`, or `None` if it has not been interned.
     pub(super) fn get(&self, element: u64) -> Option<usize> {
-        self.numbers.get(&element).copied()
+        self.ids.get(&element).copied()
     }
 
-    /// The elements of a set as a sentence has them.
-    pub(super) fn words(&self, set: &Set) -> String {
-        const MOST: usize = 12;
+    /// Formats a set for a message, such as `{1, 2, 3}`. Only the 12 smallest elements are listed.
+    pub(super) fn format_set(&self, set: &BitSet) -> String {
+        const MAX_SHOWN: usize = 12;
         let elements = set.iter().filter_map(|n| self.elements.get(n));
         let mut elements: Vec<u64> = elements.copied().collect();
         elements.sort_unstable();
-        let shown: Vec<String> = elements.iter().take(MOST).map(u64::to_string).collect();
+        let shown: Vec<String> = elements
+            .iter()
+            .take(MAX_SHOWN)
+            .map(u64::to_string)
+            .collect();
         match elements.len() {
-            n if n > MOST => format!("{{{}, ... ({n} in total)}}", shown.join(", ")),
+            n if n > MAX_SHOWN => format!("{{{}, ... ({n} in total)}}", shown.join(", ")),
             _ => format!("{{{}}}", shown.join(", ")),
         }
     }
 
-    /// How many bytes the elements of a set take as a JSON list.
-    pub(super) fn json_bytes(&self, set: &Set) -> u64 {
+    /// Returns the size in bytes of the set when it is encoded as a compact JSON array.
+    pub(super) fn json_bytes(&self, set: &BitSet) -> u64 {
         let elements = set.iter().filter_map(|n| self.elements.get(n));
-        // Each with a comma, the last one with a bracket instead, and the first bracket.
+        // Each element is followed by a comma or the closing bracket. Add one for the opening
+        // bracket.
         elements
             .map(|e| e.to_string().len() as u64 + 1)
             .sum::<u64>()
@@ -47,14 +52,14 @@ impl Names {
     }
 }
 
-/// A set of elements by their numbers.
+/// A set of elements, stored as one bit per interned ID.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Set {
-    /// No trailing zeros, so that equal sets are equal.
+pub(super) struct BitSet {
+    /// Has no trailing zero words, so that equal sets have equal representations.
     words: Vec<u64>,
 }
 
-impl Set {
+impl BitSet {
     pub(super) fn insert(&mut self, n: usize) {
         if self.words.len() <= n / 64 {
             self.words.resize(n / 64 + 1, 0);
@@ -69,7 +74,7 @@ impl Set {
         self.trim();
     }
 
-    pub(super) fn extend(&mut self, other: &Self) {
+    pub(super) fn union_with(&mut self, other: &Self) {
         if self.words.len() < other.words.len() {
             self.words.resize(other.words.len(), 0);
         }
@@ -78,8 +83,8 @@ impl Set {
         }
     }
 
-    /// What is in this set and not in the other.
-    pub(super) fn minus(&self, other: &Self) -> Self {
+    /// Returns the elements that are in `self` but not in `other`.
+    pub(super) fn difference(&self, other: &Self) -> Self {
         let theirs = other.words.iter().copied().chain(std::iter::repeat(0));
         let words = self
             .words
@@ -94,7 +99,7 @@ impl Set {
     }
 
     pub(super) fn is_subset(&self, other: &Self) -> bool {
-        self.minus(other).is_empty()
+        self.difference(other).is_empty()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -124,10 +129,10 @@ impl Set {
     }
 }
 
-impl FromIterator<usize> for Set {
-    fn from_iter<I: IntoIterator<Item = usize>>(numbers: I) -> Self {
+impl FromIterator<usize> for BitSet {
+    fn from_iter<I: IntoIterator<Item = usize>>(ids: I) -> Self {
         let mut set = Self::default();
-        for n in numbers {
+        for n in ids {
             set.insert(n);
         }
         set
@@ -144,17 +149,17 @@ mod tests {
 
     proptest! {
         #[test]
-        fn sets_are_sets(
+        fn bit_set_agrees_with_btree_set(
             a in prop::collection::btree_set(0usize..300, 0..40),
             b in prop::collection::btree_set(0usize..300, 0..40),
         ) {
-            let set = |s: &BTreeSet<usize>| s.iter().copied().collect::<Set>();
+            let set = |s: &BTreeSet<usize>| s.iter().copied().collect::<BitSet>();
             let difference: BTreeSet<usize> = a.difference(&b).copied().collect();
-            prop_assert_eq!(set(&a).minus(&set(&b)), set(&difference));
+            prop_assert_eq!(set(&a).difference(&set(&b)), set(&difference));
             prop_assert_eq!(set(&a).is_subset(&set(&b)), a.is_subset(&b));
             prop_assert_eq!(set(&a).len(), a.len() as u64);
             let mut union = set(&a);
-            union.extend(&set(&b));
+            union.union_with(&set(&b));
             prop_assert_eq!(union, set(&a.union(&b).copied().collect()));
             prop_assert_eq!(set(&a).iter().collect::<BTreeSet<_>>(), a);
         }

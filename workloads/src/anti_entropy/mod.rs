@@ -1,4 +1,5 @@
-//! `anti-entropy`: sets that are compared by a digest before they are sent.
+//! The `anti-entropy` workload, in which replicas compare digests of their sets before they
+//! transfer any elements.
 
 mod clients;
 mod convergence;
@@ -9,11 +10,11 @@ mod knowledge;
 mod sync_check;
 mod traffic;
 
-use crate::generator::NewGenerator;
-use crate::monitor::NewMonitor;
+use crate::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
 
-/// Its monitors, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[
+/// The monitors of this workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("anti-entropy/digest", |_| {
         Box::<digest_check::DigestCheck>::default()
     }),
@@ -21,8 +22,10 @@ pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[
         Box::<sync_check::SyncCheck>::default()
     }),
     ("anti-entropy/convergence", |setup| {
-        Box::new(convergence::ConvergenceCheck::new(setup.nodes_read()))
+        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
     }),
 ];
 
-pub(crate) const CLIENTS: NewGenerator = |setup| Box::new(clients::Clients::new(setup));
+/// Creates the operation generator of this workload.
+pub(crate) const GENERATOR: GeneratorFactory =
+    |setup| Box::new(clients::AntiEntropyGenerator::new(setup));

@@ -1,46 +1,52 @@
-//! Bytes of syncs as they went over the wire, against those of sending full state each time.
+//! Measures the bytes that digest-based syncs send, compared with sending the full state every
+//! time.
 
 use checker::run::{CheckResult, Operation};
-use protocol::BodyHead;
+use protocol::BodyHeader;
 use serde_json::Value;
 
-use super::elements::Names;
-use super::knowledge::Bounds;
+use super::elements::ElementInterner;
+use super::knowledge::SetBounds;
 use crate::Event;
-use crate::event::MessageStep;
+use crate::event::MessageEventKind;
 
-/// Counts the bodies of digests and syncs between clients and nodes, and what they would have
-/// been if every sync had carried the lists of both sides.
+/// Counts the body bytes of digests and syncs between clients and nodes. Also estimates the bytes
+/// needed if every sync had carried the lists of both sides.
 #[derive(Debug, Default)]
-pub(super) struct Traffic {
-    sent: u64,
-    /// Bytes of lists that were not sent.
-    spared: u64,
-    /// Bytes of asking for digests, which full state would not need.
-    digests: u64,
+pub(super) struct TrafficStats {
+    sync_bytes: u64,
+    /// Estimated size of the lists that syncs omitted.
+    omitted_bytes: u64,
+    /// Size of the digest requests and responses, which full-state syncs would not need.
+    digest_bytes: u64,
 }
 
-impl Traffic {
+impl TrafficStats {
     pub(super) fn on_event(&mut self, event: &Event) {
         let Event::Message(message) = event else {
             return;
         };
-        if message.between_nodes || message.step != MessageStep::Send {
+        if message.is_internal || message.kind != MessageEventKind::Send {
             return;
         }
         let bytes = message.body.get().len() as u64;
-        match BodyHead::of(&message.body).kind.as_deref() {
-            Some("digest_sync" | "digest_sync_ok") => self.sent += bytes,
-            Some("digest" | "digest_ok") => self.digests += bytes,
+        match BodyHeader::parse(&message.body).kind.as_deref() {
+            Some("digest_sync" | "digest_sync_ok") => self.sync_bytes += bytes,
+            Some("digest" | "digest_ok") => self.digest_bytes += bytes,
             _ => {}
         }
     }
 
-    /// A sync that left out a list saved its bytes.
-    pub(super) fn on_sync(&mut self, op: &Operation, bounds: &Bounds, names: &Names) {
-        let list = names.json_bytes(&bounds.certain);
+    /// Records the estimated size of each list that the sync omitted.
+    pub(super) fn on_sync(
+        &mut self,
+        op: &Operation,
+        bounds: &SetBounds,
+        interner: &ElementInterner,
+    ) {
+        let list_bytes = interner.json_bytes(&bounds.certain);
         if op.invocation.value["remote_messages"].is_null() {
-            self.spared += list.saturating_sub("null".len() as u64);
+            self.omitted_bytes += list_bytes.saturating_sub("null".len() as u64);
         }
         if op
             .completion
@@ -48,22 +54,23 @@ impl Traffic {
             .get("local_messages")
             .is_none_or(Value::is_null)
         {
-            self.spared += list;
+            self.omitted_bytes += list_bytes;
         }
     }
 
-    pub(super) fn add_figures(&self, result: CheckResult) -> CheckResult {
-        let full = self.sent + self.spared;
-        let sent = self.sent + self.digests;
+    /// Adds the byte counts to the statistics of `result`.
+    pub(super) fn add_stats(&self, result: CheckResult) -> CheckResult {
+        let full = self.sync_bytes + self.omitted_bytes;
+        let sent = self.sync_bytes + self.digest_bytes;
         let saved = i128::from(full) - i128::from(sent);
-        let share = match full {
+        let saved_fraction = match full {
             0 => 0.0,
             _ => saved as f64 / full as f64,
         };
         result
-            .with_figure("bytes_sent", sent)
-            .with_figure("bytes_full_state", full)
-            .with_figure("bytes_saved", saved as i64)
-            .with_figure("bytes_saved_share", share)
+            .with_stat("bytes_sent", sent)
+            .with_stat("bytes_full_state", full)
+            .with_stat("bytes_saved", saved as i64)
+            .with_stat("bytes_saved_share", saved_fraction)
     }
 }

@@ -1,23 +1,25 @@
-//! The controls that a campaign has unless it names its own: for each workload the reference node,
-//! and a node of the zoo that needs no fault to fail.
+//! The default controls of a campaign. For each workload, these are the reference node, which must
+//! pass, and a buggy node that must fail even without faults.
 
 use checker::Verdict;
 
-use super::plan::{Cell, Subject};
+use super::plan::{MatrixCell, ProgramSpec};
 use crate::options::RunOptions;
-use crate::registry::{workload_by_name, workload_of};
+use crate::registry::{resolve_workload, workload_by_name};
 use crate::workload::{Bug, Workload};
 
-/// Number of runs of a control that must fail in one of them, and of one that must fail in none.
-const FAILING_RUNS: u32 = 5;
-const PASSING_RUNS: u32 = 3;
+/// Number of runs of a known-bad control. At least one of them must fail.
+const KNOWN_BAD_RUNS: u32 = 5;
+/// Number of runs of a known-good control. None of them may fail.
+const KNOWN_GOOD_RUNS: u32 = 3;
 
-/// A reference node as a program.
-pub(super) fn reference(node: &str, bug: Option<&str>) -> Subject {
+/// Returns the program that runs the built-in reference node `node`, optionally with an injected
+/// bug.
+pub(super) fn reference_program(node: &str, bug: Option<&str>) -> ProgramSpec {
     let args = ["node", node]
         .into_iter()
         .chain(bug.into_iter().flat_map(|bug| ["--bug", bug]));
-    Subject {
+    ProgramSpec {
         name: bug.unwrap_or("reference").to_owned(),
         bin: "splitbrain".to_owned(),
         args: args.map(str::to_owned).collect(),
@@ -26,27 +28,31 @@ pub(super) fn reference(node: &str, bug: Option<&str>) -> Subject {
     }
 }
 
-/// The bugs of reference nodes that a workload lists.
-pub(super) fn zoo(options: &RunOptions) -> impl Iterator<Item = &'static Bug> + use<> {
-    let bugs = workload_of(options).map_or(&[][..], |workload| &workload.bugs);
+/// Returns the bugs that the workload lists and that a built-in reference node implements.
+pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'static Bug> + use<> {
+    let bugs = resolve_workload(options).map_or(&[][..], |workload| &workload.bugs);
     bugs.iter()
         .filter(|bug| workload_by_name(bug.node).is_ok_and(|own| own.bugs.contains(bug)))
 }
 
-/// The control for runs with these options. A workload without a reference node has that of
-/// `echo`, which still shows that this machine tells right from wrong.
-pub(super) fn usual(given: &RunOptions, must: Verdict) -> Option<Cell> {
+/// Returns the default control for runs with the `given` options, which must reach the `expected`
+/// verdict.
+///
+/// A workload without a reference node falls back to `echo`, which still shows that correct and
+/// buggy programs are distinguished on this machine.
+pub(super) fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> {
     let echo = &workload_by_name("echo").ok()?.options;
-    // No program is valid by transactions as long as cycles are not looked for.
-    let given = match workload_of(given).is_ok_and(Workload::is_transactional) {
+    // Transactional workloads cannot pass until cycle detection is implemented, so use `echo`
+    // instead.
+    let given = match resolve_workload(given).is_ok_and(Workload::is_transactional) {
         true => echo,
         false => given,
     };
-    let bug = zoo(given)
-        .chain(zoo(echo))
+    let bug = reference_bugs(given)
+        .chain(reference_bugs(echo))
         .find(|bug| bug.nemesis.is_empty())?;
     let mut options = match (&bug.fails, &given.workload_text) {
-        // Demands on speed are about the programs of the campaign.
+        // Performance limits apply only to the programs under test, not to controls.
         (None, None) => RunOptions {
             availability: None,
             max_msgs_per_op: None,
@@ -56,23 +62,24 @@ pub(super) fn usual(given: &RunOptions, must: Verdict) -> Option<Cell> {
             lenient: false,
             ..given.clone()
         },
-        // The programs of exercises promise nothing beyond their own options.
+        // The reference nodes of exercises are only guaranteed to work with their workload's
+        // default options.
         _ => workload_by_name(bug.node).ok()?.options.clone(),
     };
-    let must_fail = must == Verdict::Invalid;
+    let must_fail = expected == Verdict::Invalid;
     if must_fail {
         options.node_count = options.node_count.max(bug.node_count);
     }
-    Some(Cell {
-        program: reference(bug.node, must_fail.then_some(bug.name)),
+    Some(MatrixCell {
+        program: reference_program(bug.node, must_fail.then_some(bug.name)),
         options,
         variant: String::new(),
-        control: Some(must),
-        swarms: bug.fails.is_none(),
-        planned: if must_fail {
-            FAILING_RUNS
+        control: Some(expected),
+        swarm_testing: bug.fails.is_none(),
+        planned_runs: if must_fail {
+            KNOWN_BAD_RUNS
         } else {
-            PASSING_RUNS
+            KNOWN_GOOD_RUNS
         },
     })
 }

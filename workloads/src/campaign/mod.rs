@@ -1,7 +1,10 @@
-//! Campaigns: programs × options × seeds, expanded to a plan that is the same on every machine.
+//! A campaign runs a matrix of programs, options and seeds. It expands to the same plan on every
+//! machine.
 //!
-//! - `read`, `controls`: the file, and the programs that must fail and must pass.
-//! - `plan`: the runs. `schedule`: their order, which changes nothing else.
+//! - `read` parses the campaign file.
+//! - `controls` adds the known-good and known-bad programs that serve as a self-check.
+//! - `plan` defines the runs.
+//! - `schedule` decides their order, which does not affect their results.
 
 mod controls;
 mod plan;
@@ -10,6 +13,6 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
-pub use plan::{Campaign, Cell, PlannedRun, Subject};
+pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec};
 pub use read::schema;
-pub use schedule::Schedule;
+pub use schedule::CampaignScheduler;

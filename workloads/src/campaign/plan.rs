@@ -1,4 +1,4 @@
-//! The runs of a campaign. Each is a function of its cell and its number, so none is stored.
+//! The runs of a campaign. Each run is computed on demand from its cell and its index.
 
 use checker::Verdict;
 use schemars::JsonSchema;
@@ -8,27 +8,27 @@ use serde_json::json;
 use crate::options::RunOptions;
 use crate::random::Seed;
 
-/// Number of hexadecimal digits of a run's id.
+/// Number of hexadecimal digits in a run ID.
 const ID_DIGITS: usize = 16;
 
-/// A campaign, multiplied out.
+/// A campaign whose matrix of programs and options has been expanded into cells.
 #[derive(Debug, Clone)]
 pub struct Campaign {
-    /// Its name.
+    /// The name of the campaign.
     pub name: String,
     /// The seed of the first run of each cell.
     pub seed: Seed,
-    /// After this time no further run begins.
-    pub minutes: Option<f64>,
+    /// The time limit. No further run is started after it has passed.
+    pub time_limit_minutes: Option<f64>,
     /// Whether failing runs are shrunk.
-    pub shrinks: bool,
-    /// Programs by options, and then the controls.
-    pub cells: Vec<Cell>,
+    pub shrink_failures: bool,
+    /// One cell per combination of program and options, followed by the controls.
+    pub cells: Vec<MatrixCell>,
 }
 
 /// A program under test.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-pub struct Subject {
+pub struct ProgramSpec {
     /// The program's name, used in tables.
     #[schemars(example = &"mine")]
     pub name: String,
@@ -47,63 +47,73 @@ pub struct Subject {
     pub max_failure_rate: Option<f64>,
 }
 
-/// One program with one set of options.
+/// A cell of the campaign matrix: one program with one set of options.
 #[derive(Debug, Clone)]
-pub struct Cell {
-    /// The program.
-    pub program: Subject,
-    /// The options, with all faults that its runs can have.
+pub struct MatrixCell {
+    /// The program to run.
+    pub program: ProgramSpec,
+    /// The run options. They list every fault that a run of this cell may enable.
     pub options: RunOptions,
-    /// What tells it from other cells of the workload: `node_count=3`.
+    /// The options that distinguish this cell from others with the same workload, such as
+    /// `node_count=3`.
     pub variant: String,
-    /// The verdict that it must reach, if it is a control.
+    /// The expected verdict, if this cell is a control.
     pub control: Option<Verdict>,
-    /// Whether each run turns some faults off.
-    pub swarms: bool,
+    /// Whether to use swarm testing, in which each run enables a random subset of the faults.
+    pub swarm_testing: bool,
     /// Number of runs.
-    pub planned: u32,
+    pub planned_runs: u32,
 }
 
-/// One run.
+/// The parameters of one run in a campaign.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PlannedRun {
-    /// A hash of the program's name, the cell's options and the seed. Other cells do not change it.
+    /// A hash of the program's name, the cell's options and the seed. It does not depend on the
+    /// other cells.
     pub id: String,
-    /// Its seed.
+    /// The seed of the run.
     pub seed: Seed,
-    /// Its options, with the faults that are on.
+    /// The run options, which list only the faults that are enabled for this run.
     pub options: RunOptions,
 }
 
-impl Cell {
-    /// A text that is equal for cells with equal runs.
+impl MatrixCell {
+    /// Returns a key that is equal for cells that produce the same runs.
     #[must_use]
-    pub fn identity(&self) -> String {
+    pub fn identity_key(&self) -> String {
         let text = self.options.workload_text.as_deref();
         json!([
             self.program.name,
             self.options,
             text,
             self.control,
-            self.swarms
+            self.swarm_testing
         ])
         .to_string()
     }
 }
 
 impl Campaign {
-    /// A run of a cell. Each fault is on in half of the runs, because all at once hide the bugs of
-    /// each other (Groce and others, *Swarm testing*, 2012). All programs meet the same faults.
+    /// Returns the run with index `number` in the cell with index `cell`.
+    ///
+    /// With swarm testing, each fault is enabled in half of the runs, because faults can mask each
+    /// other's bugs (Groce et al., *Swarm Testing*, 2012). All programs get the same faults for the
+    /// same seed.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `cell` is out of range.
     #[must_use]
-    pub fn run(&self, cell: usize, number: u32) -> PlannedRun {
+    pub fn plan_run(&self, cell: usize, number: u32) -> PlannedRun {
         let (cell, seed) = (&self.cells[cell], self.seed.nth(number.into()));
         let mut options = cell.options.clone();
-        // Every number of faults is equally likely: some bugs show only with none, or one.
-        let density = seed.stream("swarm").unit();
+        // A uniform density makes every number of faults equally likely. Some bugs appear only with
+        // zero or one.
+        let density = seed.stream("swarm").next_f64();
         options.nemesis.retain(|fault| {
-            !cell.swarms || seed.stream(&format!("swarm/{fault}")).probability(density)
+            !cell.swarm_testing || seed.stream(&format!("swarm/{fault}")).random_bool(density)
         });
-        let hash = blake3::hash(format!("{} {seed}", cell.identity()).as_bytes());
+        let hash = blake3::hash(format!("{} {seed}", cell.identity_key()).as_bytes());
         PlannedRun {
             id: hash.to_hex()[..ID_DIGITS].to_owned(),
             seed,

@@ -1,4 +1,4 @@
-//! Reads a campaign file, and multiplies it out.
+//! Parses a campaign file and expands its matrix into cells.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,38 +8,40 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::controls::{reference, usual, zoo};
-use super::plan::{Campaign, Cell, Subject};
-use crate::options::{LEAST, RunOptions, unknown};
-use crate::pattern::text_of;
-use crate::pattern::written::several;
+use super::controls::{default_control, reference_bugs, reference_program};
+use super::plan::{Campaign, MatrixCell, ProgramSpec};
+use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
+use crate::pattern::to_plain_string;
+use crate::pattern::written::one_or_many;
 use crate::random::Seed;
-use crate::toml_file::{At, FileErrors, TomlFile, schema_of};
-use crate::workload_file::Find;
+use crate::toml_file::{FileErrors, TableCursor, TomlFile, strict_schema};
+use crate::workload_file::WorkloadResolver;
 
-/// Maximum numbers of runs, of cells, and of combinations of one `[[run]]`.
+/// Maximum number of runs in a campaign.
 const MAX_RUNS: u32 = 10_000_000;
 const MAX_CELLS: usize = 100_000;
+/// Maximum number of option combinations that one `[[run]]` table may expand to.
 const MAX_VARIANTS: usize = 1000;
-/// Number of seeds where no budget is named, and where it is only time.
-const SEEDS: u32 = 10;
-const TIMED_SEEDS: u32 = 100_000;
-/// Maximum number of seeds of a control where time is the budget.
-const TIMED_CONTROL_SEEDS: u32 = 20;
-/// Options that are lists themselves, and so are not multiplied out.
-const LISTS: [&str; 2] = ["nemesis", "without"];
+/// Number of seeds per cell if the campaign sets no budget.
+const DEFAULT_SEEDS: u32 = 10;
+/// Maximum number of seeds per cell if the campaign sets only a time budget.
+const MAX_TIMED_SEEDS: u32 = 100_000;
+/// Maximum number of seeds per control if the campaign has a time budget.
+const MAX_TIMED_CONTROL_SEEDS: u32 = 20;
+/// Options whose value is itself a list. They are not expanded into combinations.
+const LIST_OPTIONS: [&str; 2] = ["nemesis", "without"];
 
 #[derive(Deserialize, JsonSchema)]
 #[schemars(title = "Splitbrain campaign")]
 struct CampaignFile {
-    campaign: Head,
+    campaign: CampaignSection,
     #[serde(default)]
-    program: Vec<Subject>,
-    run: Vec<Runs>,
+    program: Vec<ProgramSpec>,
+    run: Vec<RunMatrix>,
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Head {
+struct CampaignSection {
     /// The campaign's name, used in tables and directory names.
     #[schemars(example = &"nightly")]
     name: String,
@@ -50,7 +52,7 @@ struct Head {
     #[schemars(range(min = 1, max = MAX_RUNS))]
     runs: Option<u32>,
     /// Time budget in minutes. No new run starts after it expires.
-    #[schemars(range(min = LEAST, max = 1_000_000))]
+    #[schemars(range(min = MIN_POSITIVE, max = 1_000_000))]
     minutes: Option<f64>,
     /// Fraction of runs that may fail for each combination of program and options.
     #[schemars(range(min = 0, max = 1))]
@@ -70,67 +72,69 @@ struct Head {
     must_pass: Option<String>,
 }
 
-/// The options of `test`, each of which may be a list.
+/// A `[[run]]` table. It takes the options of `splitbrain test`, each of which may be a list of
+/// values to try.
 #[derive(Deserialize)]
-struct Runs(BTreeMap<String, Value>);
+struct RunMatrix(BTreeMap<String, Value>);
 
-impl JsonSchema for Runs {
+impl JsonSchema for RunMatrix {
     fn schema_name() -> Cow<'static, str> {
         "Runs".into()
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let mut options = schema_of::<RunOptions>()["properties"].take();
+        let mut options = strict_schema::<RunOptions>()["properties"].take();
         let all = options.as_object_mut().into_iter().flatten();
-        for (_, one) in all.filter(|(key, _)| !LISTS.contains(&key.as_str())) {
+        for (_, property) in all.filter(|(key, _)| !LIST_OPTIONS.contains(&key.as_str())) {
             let list = json!({"type": "array", "minItems": 1});
-            *one = json!({"description": one["description"], "anyOf": [one, list], "items": one});
+            *property = json!({"description": property["description"], "anyOf": [property, list], "items": property});
         }
         schemars::json_schema!({"type": "object", "properties": options, "required": ["workload"]})
     }
 }
 
-/// The JSON Schema of campaign files, for editors.
+/// Returns the JSON Schema of campaign files, for use in editors.
 #[must_use]
 pub fn schema() -> Value {
-    schema_of::<CampaignFile>()
+    strict_schema::<CampaignFile>()
 }
 
 impl Campaign {
-    /// Reads a campaign. `find` gives the workload of a name or a file.
+    /// Parses a campaign file. `find` resolves a workload name or path.
     ///
     /// # Errors
-    /// Everything that is wrong with the file, in the order of its lines.
-    pub fn parse(text: &str, seed: Seed, find: Find<'_>) -> Result<Self, FileErrors> {
-        TomlFile::read(text, |file, written: CampaignFile| {
-            let runs = written.run.iter().enumerate();
-            let variants =
-                runs.flat_map(|(at, runs)| runs.variants(&mut file.at(&format!("run.{at}")), find));
-            let variants = labelled(variants.collect());
-            written.check_names(file, &variants);
-            let (mut cells, head) = (written.cells(&variants), &written.campaign);
-            head.budget(&mut file.at("campaign"), &mut cells);
+    ///
+    /// Returns all errors in the file, ordered by line.
+    pub fn parse(text: &str, seed: Seed, find: WorkloadResolver<'_>) -> Result<Self, FileErrors> {
+        TomlFile::parse(text, |file, raw: CampaignFile| {
+            let runs = raw.run.iter().enumerate();
+            let variants = runs
+                .flat_map(|(at, runs)| runs.expand(&mut file.cursor(&format!("run.{at}")), find));
+            let variants = label_variants(variants.collect());
+            raw.validate_names(file, &variants);
+            let (mut cells, section) = (raw.build_cells(&variants), &raw.campaign);
+            section.allocate_runs(&mut file.cursor("campaign"), &mut cells);
             add_controls(&mut cells);
             Self {
-                name: head.name.clone(),
+                name: section.name.clone(),
                 seed,
-                minutes: head.minutes,
-                shrinks: head.shrink,
+                time_limit_minutes: section.minutes,
+                shrink_failures: section.shrink,
                 cells,
             }
         })
     }
 }
 
-impl Runs {
-    /// The product of all lists.
-    fn variants(&self, at: &mut At<'_, '_>, find: Find<'_>) -> Vec<RunOptions> {
+impl RunMatrix {
+    /// Returns the options for every combination in the Cartesian product of the lists.
+    fn expand(&self, at: &mut TableCursor<'_, '_>, find: WorkloadResolver<'_>) -> Vec<RunOptions> {
         let mut product = vec![Map::new()];
         for (key, value) in &self.0 {
-            let choices = if LISTS.contains(&key.as_str()) {
+            let choices = if LIST_OPTIONS.contains(&key.as_str()) {
                 std::slice::from_ref(value)
             } else {
-                several(value)
+                one_or_many(value)
             };
             if product.len() * choices.len() > MAX_VARIANTS {
                 at.error(
@@ -139,8 +143,8 @@ impl Runs {
                 );
                 return Vec::new();
             }
-            let with = |(start, choice): (&Map<_, _>, &Value)| {
-                start
+            let add_choice = |(prefix, choice): (&Map<_, _>, &Value)| {
+                prefix
                     .clone()
                     .into_iter()
                     .chain([(key.clone(), choice.clone())])
@@ -148,11 +152,11 @@ impl Runs {
             };
             product = product
                 .iter()
-                .flat_map(|start| std::iter::repeat(start).zip(choices))
-                .map(with)
+                .flat_map(|prefix| std::iter::repeat(prefix).zip(choices))
+                .map(add_choice)
                 .collect();
         }
-        let read = product.into_iter().filter_map(|fields| {
+        let parsed = product.into_iter().filter_map(|fields| {
             let given = serde_json::from_value::<RunOptions>(fields.into());
             let given = given
                 .map_err(|error| at.error("", error.to_string()))
@@ -167,21 +171,22 @@ impl Runs {
                 );
             }
             workload
-                .has_checks(&given.without)
+                .validate_check_names(&given.without)
                 .unwrap_or_else(|error| at.error("without", error));
-            Some(given.read(at, &workload.options))
+            Some(given.resolve(at, &workload.options))
         });
-        read.collect()
+        parsed.collect()
     }
 }
 
-/// Each set of options once, with those in which it differs from others of its workload.
-fn labelled(mut all: Vec<RunOptions>) -> Vec<(RunOptions, String)> {
+/// Removes duplicates, and labels each set of options with the values that distinguish it from
+/// others with the same workload.
+fn label_variants(mut all: Vec<RunOptions>) -> Vec<(RunOptions, String)> {
     let mut seen = BTreeSet::new();
     all.retain(|options| seen.insert(json!(options).to_string()));
     let fields: Vec<Value> = all.iter().map(|options| json!(options)).collect();
     let label = |own: &Value| {
-        let rivals: Vec<&Value> = fields
+        let siblings: Vec<&Value> = fields
             .iter()
             .filter(|other| other["workload"] == own["workload"])
             .collect();
@@ -189,25 +194,25 @@ fn labelled(mut all: Vec<RunOptions>) -> Vec<(RunOptions, String)> {
             .as_object()
             .into_iter()
             .flatten()
-            .filter(|(key, value)| rivals.iter().any(|other| other[key] != **value));
-        let words = differing.map(|(key, value)| {
-            let values: Vec<String> = several(value).iter().map(text_of).collect();
+            .filter(|(key, value)| siblings.iter().any(|other| other[key] != **value));
+        let assignments = differing.map(|(key, value)| {
+            let values: Vec<String> = one_or_many(value).iter().map(to_plain_string).collect();
             format!("{key}={}", values.join(",").trim_end_matches(".0"))
         });
-        words.collect::<Vec<_>>().join(" ")
+        assignments.collect::<Vec<_>>().join(" ")
     };
     all.into_iter().zip(fields.iter().map(label)).collect()
 }
 
 impl CampaignFile {
-    fn check_names(&self, file: &mut TomlFile<'_>, variants: &[(RunOptions, String)]) {
-        let (head, mut names) = (&self.campaign, BTreeSet::new());
+    fn validate_names(&self, file: &mut TomlFile<'_>, variants: &[(RunOptions, String)]) {
+        let (section, mut names) = (&self.campaign, BTreeSet::new());
         let workloads: BTreeSet<&str> = variants
             .iter()
             .map(|(options, _)| options.workload.as_str())
             .collect();
         for (number, program) in self.program.iter().enumerate() {
-            let at = &mut file.at(&format!("program.{number}"));
+            let at = &mut file.cursor(&format!("program.{number}"));
             if !names.insert(program.name.as_str()) {
                 at.error("name", format!("duplicate program name `{}`", program.name));
             }
@@ -218,19 +223,20 @@ impl CampaignFile {
             {
                 at.error(
                     "workloads",
-                    unknown("[[run]] workload", name, workloads.iter().copied()),
+                    unknown_name_message("[[run]] workload", name, workloads.iter().copied()),
                 );
             }
         }
         for (key, name) in [
-            ("must_fail", &head.must_fail),
-            ("must_pass", &head.must_pass),
+            ("must_fail", &section.must_fail),
+            ("must_pass", &section.must_pass),
         ] {
             match name.as_deref() {
-                Some(name) if !names.contains(name) => file
-                    .at("campaign")
-                    .error(key, unknown("program", name, names.iter().copied())),
-                Some(_) if head.must_fail == head.must_pass => file.at("campaign").error(
+                Some(name) if !names.contains(name) => file.cursor("campaign").error(
+                    key,
+                    unknown_name_message("program", name, names.iter().copied()),
+                ),
+                Some(_) if section.must_fail == section.must_pass => file.cursor("campaign").error(
                     "must_pass",
                     "`must_pass` and `must_fail` must name different programs",
                 ),
@@ -239,25 +245,25 @@ impl CampaignFile {
         }
     }
 
-    fn cells(&self, variants: &[(RunOptions, String)]) -> Vec<Cell> {
-        let head = &self.campaign;
-        let cell = |(mut program, (options, variant)): (Subject, &(RunOptions, String))| {
+    fn build_cells(&self, variants: &[(RunOptions, String)]) -> Vec<MatrixCell> {
+        let section = &self.campaign;
+        let cell = |(mut program, (options, variant)): (ProgramSpec, &(RunOptions, String))| {
             let mut controls = [
-                (&head.must_fail, Verdict::Invalid),
-                (&head.must_pass, Verdict::Valid),
+                (&section.must_fail, Verdict::Invalid),
+                (&section.must_pass, Verdict::Valid),
             ]
             .into_iter();
             let control = controls
                 .find(|(name, _)| name.as_ref() == Some(&program.name))
-                .map(|(_, must)| must);
-            program.max_failure_rate = program.max_failure_rate.or(head.max_failure_rate);
-            Cell {
+                .map(|(_, expected)| expected);
+            program.max_failure_rate = program.max_failure_rate.or(section.max_failure_rate);
+            MatrixCell {
                 program,
                 options: options.clone(),
                 variant: variant.clone(),
                 control,
-                swarms: head.swarm != Some(false),
-                planned: 0,
+                swarm_testing: section.swarm != Some(false),
+                planned_runs: 0,
             }
         };
         let own = self
@@ -267,18 +273,23 @@ impl CampaignFile {
         let own = own.filter(|(program, (options, _))| {
             program.workloads.is_empty() || program.workloads.contains(&options.workload)
         });
-        let animals = variants.iter().filter(|_| head.zoo).flat_map(|variant| {
-            zoo(&variant.0).map(move |bug| (reference(bug.node, Some(bug.name)), variant))
+        let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
+            reference_bugs(&variant.0)
+                .map(move |bug| (reference_program(bug.node, Some(bug.name)), variant))
         });
-        let mut cells: Vec<Cell> = own.chain(animals).take(MAX_CELLS + 1).map(cell).collect();
+        let mut cells: Vec<MatrixCell> = own
+            .chain(buggy_nodes)
+            .take(MAX_CELLS + 1)
+            .map(cell)
+            .collect();
         cells.sort_by_key(|cell| cell.control.is_some());
         cells
     }
 }
 
-impl Head {
-    /// Gives each cell its number of runs.
-    fn budget(&self, at: &mut At<'_, '_>, cells: &mut [Cell]) {
+impl CampaignSection {
+    /// Sets the number of runs of each cell according to the campaign's budget.
+    fn allocate_runs(&self, at: &mut TableCursor<'_, '_>, cells: &mut [MatrixCell]) {
         let count = cells.iter().filter(|cell| cell.control.is_none()).count() as u32;
         if count == 0 {
             return at.error_if_first(
@@ -286,16 +297,16 @@ impl Head {
                                       self-check",
             );
         }
-        let (each, rest) = match (self.seeds, self.runs, self.minutes) {
+        let (per_cell, remainder) = match (self.seeds, self.runs, self.minutes) {
             (Some(_), Some(_), _) => {
                 return at.error("runs", "`seeds` and `runs` cannot be used together");
             }
             (Some(seeds), ..) => (seeds, 0),
             (_, Some(runs), _) => (runs / count, runs % count),
-            (.., Some(_)) => (TIMED_SEEDS.min(MAX_RUNS / count), 0),
-            _ => (SEEDS, 0),
+            (.., Some(_)) => (MAX_TIMED_SEEDS.min(MAX_RUNS / count), 0),
+            _ => (DEFAULT_SEEDS, 0),
         };
-        if each == 0 {
+        if per_cell == 0 {
             at.error(
                 "runs",
                 format!(
@@ -303,33 +314,35 @@ impl Head {
                          and options"
                 ),
             );
-        } else if each.saturating_mul(count) > MAX_RUNS || cells.len() > MAX_CELLS {
+        } else if per_cell.saturating_mul(count) > MAX_RUNS || cells.len() > MAX_CELLS {
             at.error(
                 "seeds",
                 format!("a campaign is limited to {MAX_CELLS} combinations and {MAX_RUNS} runs"),
             );
         }
         for (number, cell) in (0..).zip(cells) {
-            cell.planned = match cell.control.and(self.minutes) {
-                Some(_) => each.min(TIMED_CONTROL_SEEDS),
-                None => each + u32::from(number < rest),
+            cell.planned_runs = match cell.control.and(self.minutes) {
+                Some(_) => per_cell.min(MAX_TIMED_CONTROL_SEEDS),
+                None => per_cell + u32::from(number < remainder),
             };
         }
     }
 }
 
-/// Gives each workload the controls that it lacks.
-fn add_controls(cells: &mut Vec<Cell>) {
-    let mut have: BTreeSet<_> = cells
+/// Adds a default known-bad and known-good control for each workload that lacks one.
+fn add_controls(cells: &mut Vec<MatrixCell>) {
+    let mut existing: BTreeSet<_> = cells
         .iter()
         .map(|cell| (cell.options.workload.clone(), cell.control))
         .collect();
-    for at in 0..cells.len() {
-        for must in [Verdict::Invalid, Verdict::Valid] {
-            let given = &cells[at].options;
+    for index in 0..cells.len() {
+        for expected in [Verdict::Invalid, Verdict::Valid] {
+            let given = &cells[index].options;
             let mut is_new =
-                |options: &RunOptions| have.insert((options.workload.clone(), Some(must)));
-            let control = is_new(given).then(|| usual(given, must)).flatten();
+                |options: &RunOptions| existing.insert((options.workload.clone(), Some(expected)));
+            let control = is_new(given)
+                .then(|| default_control(given, expected))
+                .flatten();
             let control = control
                 .filter(|own| own.options.workload == given.workload || is_new(&own.options));
             cells.extend(control);

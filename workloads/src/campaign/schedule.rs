@@ -1,100 +1,116 @@
-//! The order of a campaign's runs. Controls are first. Then programs get equal time, so that a slow
-//! one costs only its own; and a program's time goes to its cells by how likely they are to fail.
+//! Decides the order of a campaign's runs.
+//!
+//! Controls run first. After that, all programs get an equal share of time, so a slow program does
+//! not starve the others. Within a program, cells that are more likely to fail get more runs.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use super::plan::Campaign;
 
-/// The runs that are left, each a cell and a number.
+/// The queue of a campaign's remaining runs. A run is identified by its cell index and its index
+/// within the cell.
 #[derive(Debug)]
-pub struct Schedule {
-    /// The first is that of all controls.
-    accounts: Vec<Account>,
-    cells: Vec<Queue>,
+pub struct CampaignScheduler {
+    /// One group per program. The group at index 0 holds all controls.
+    groups: Vec<FairShareGroup>,
+    queues: Vec<CellQueue>,
 }
 
+/// The cells that share one fair-share time budget.
 #[derive(Debug, Clone, Default)]
-struct Account {
-    /// Those with runs left.
+struct FairShareGroup {
+    /// The indices of the cells that have runs left.
     cells: Vec<usize>,
     running: u32,
     spent_ms: u64,
 }
 
 #[derive(Debug, Default)]
-struct Queue {
-    account: usize,
-    left: VecDeque<u32>,
-    begun: u32,
+struct CellQueue {
+    group: usize,
+    remaining: VecDeque<u32>,
+    started: u32,
     failed: u32,
 }
 
-impl Queue {
-    /// The chance of a failure by Laplace's rule of succession, for each run that the cell has had.
-    fn claim(&self) -> f64 {
-        f64::from(self.failed + 1) / f64::from(self.begun + 2) / f64::from(self.begun + 1)
+impl CellQueue {
+    /// Returns the estimated failure probability (Laplace's rule of succession), divided by one
+    /// more than the number of runs started.
+    fn priority(&self) -> f64 {
+        f64::from(self.failed + 1) / f64::from(self.started + 2) / f64::from(self.started + 1)
     }
 }
 
-impl Schedule {
-    /// The runs that are due. A cell is suspect if it failed last time.
+impl CampaignScheduler {
+    /// Schedules the runs for which `is_due(cell, run)` is true. Cells for which `is_suspect` is
+    /// true, typically because they failed last time, start with a higher priority.
     pub fn new(
         campaign: &Campaign,
         is_due: impl Fn(usize, u32) -> bool,
         is_suspect: impl Fn(usize) -> bool,
     ) -> Self {
-        let (mut numbers, mut cells) = (BTreeMap::from([(None, 0)]), Vec::new());
-        let mut accounts = vec![Account::default()];
-        for (at, cell) in campaign.cells.iter().enumerate() {
+        let (mut group_indices, mut cells) = (BTreeMap::from([(None, 0)]), Vec::new());
+        let mut groups = vec![FairShareGroup::default()];
+        for (index, cell) in campaign.cells.iter().enumerate() {
             let program = cell.control.is_none().then_some(&cell.program.name);
-            let account = *numbers.entry(program).or_insert(accounts.len());
-            accounts.resize(numbers.len(), Account::default());
-            let left: VecDeque<u32> = (0..cell.planned)
-                .filter(|number| is_due(at, *number))
+            let group = *group_indices.entry(program).or_insert(groups.len());
+            groups.resize(group_indices.len(), FairShareGroup::default());
+            let remaining: VecDeque<u32> = (0..cell.planned_runs)
+                .filter(|number| is_due(index, *number))
                 .collect();
-            accounts[account].cells.extend(left.front().map(|_| at));
-            cells.push(Queue {
-                account,
-                left,
-                begun: 0,
-                failed: is_suspect(at).into(),
+            groups[group].cells.extend(remaining.front().map(|_| index));
+            cells.push(CellQueue {
+                group,
+                remaining,
+                started: 0,
+                failed: is_suspect(index).into(),
             });
         }
-        Self { accounts, cells }
+        Self {
+            groups,
+            queues: cells,
+        }
     }
 
-    /// Number of runs that have not begun.
+    /// Returns the number of runs that have not been started.
     #[must_use]
-    pub fn left(&self) -> usize {
-        self.cells.iter().map(|cell| cell.left.len()).sum()
+    pub fn remaining(&self) -> usize {
+        self.queues.iter().map(|cell| cell.remaining.len()).sum()
     }
 
-    /// The next run; when time is over, only one of a control. Takes time in proportion to the
-    /// number of programs, and to the cells of one.
-    pub fn begin(&mut self, is_time_over: bool) -> Option<(usize, u32)> {
-        let open = self
-            .accounts
+    /// Marks the next run as started and returns its `(cell, run)` indices. If `is_time_over` is
+    /// set, only controls are eligible.
+    ///
+    /// Takes time linear in the number of programs plus the number of cells of the chosen program.
+    pub fn start_next(&mut self, is_time_over: bool) -> Option<(usize, u32)> {
+        let eligible = self
+            .groups
             .iter_mut()
             .enumerate()
-            .filter(|(at, one)| !one.cells.is_empty() && (*at == 0 || !is_time_over));
-        let (_, account) = open.min_by_key(|(at, one)| (*at > 0, one.running, one.spent_ms))?;
-        let cells = account.cells.iter().copied();
-        let at = cells.min_by(|a, b| self.cells[*b].claim().total_cmp(&self.cells[*a].claim()))?;
-        let cell = &mut self.cells[at];
-        let number = cell.left.pop_front()?;
-        account
+            .filter(|(index, group)| !group.cells.is_empty() && (*index == 0 || !is_time_over));
+        let (_, group) = eligible
+            .min_by_key(|(index, candidate)| (*index > 0, candidate.running, candidate.spent_ms))?;
+        let cells = group.cells.iter().copied();
+        let index = cells.min_by(|a, b| {
+            self.queues[*b]
+                .priority()
+                .total_cmp(&self.queues[*a].priority())
+        })?;
+        let cell = &mut self.queues[index];
+        let number = cell.remaining.pop_front()?;
+        group
             .cells
-            .retain(|other| *other != at || !cell.left.is_empty());
-        account.running += 1;
-        cell.begun += 1;
-        Some((at, number))
+            .retain(|other| *other != index || !cell.remaining.is_empty());
+        group.running += 1;
+        cell.started += 1;
+        Some((index, number))
     }
 
-    /// A run of a cell has ended.
-    pub fn end(&mut self, cell: usize, has_failed: bool, wall_ms: u64) {
-        let cell = &mut self.cells[cell];
+    /// Records the result and the wall-clock duration of a run that `start_next` returned.
+    pub fn finish_run(&mut self, cell: usize, has_failed: bool, wall_ms: u64) {
+        let cell = &mut self.queues[cell];
         cell.failed += u32::from(has_failed);
-        self.accounts[cell.account].running -= 1;
-        self.accounts[cell.account].spent_ms += wall_ms;
+        self.groups[cell.group].running -= 1;
+        self.groups[cell.group].spent_ms += wall_ms;
     }
 }

@@ -1,4 +1,4 @@
-//! Plans, their order, and mistakes in files.
+//! Tests of campaign expansion, scheduling and error reporting.
 
 use std::collections::BTreeSet;
 
@@ -18,12 +18,17 @@ fn parse(head: &str, run: &str) -> Result<Campaign, String> {
 }
 
 #[test]
-fn lists_are_multiplied_out_and_controls_come_on_top() {
+fn expands_lists_and_appends_controls() {
     let cells = |head| -> Vec<String> {
         let cells = parse(head, RUN).expect("a campaign").cells;
         cells
             .iter()
-            .map(|cell| format!("{} {} {}", cell.program.name, cell.variant, cell.planned))
+            .map(|cell| {
+                format!(
+                    "{} {} {}",
+                    cell.program.name, cell.variant, cell.planned_runs
+                )
+            })
             .collect()
     };
     assert_eq!(
@@ -37,38 +42,38 @@ fn lists_are_multiplied_out_and_controls_come_on_top() {
 }
 
 #[test]
-fn a_run_does_not_depend_on_other_runs_and_has_some_of_the_faults() {
+fn runs_are_independent_and_cover_fault_subsets() {
     let few = parse("seeds = 3", &RUN.replace("3, 5", "5")).expect("a campaign");
     let many = parse("seeds = 99", RUN).expect("a campaign");
-    assert_eq!(few.run(0, 2), many.run(1, 2));
-    assert_ne!(many.run(0, 2).id, many.run(1, 2).id);
+    assert_eq!(few.plan_run(0, 2), many.plan_run(1, 2));
+    assert_ne!(many.plan_run(0, 2).id, many.plan_run(1, 2).id);
     let subsets: BTreeSet<_> = (0..99)
-        .map(|number| many.run(0, number).options.nemesis)
+        .map(|number| many.plan_run(0, number).options.nemesis)
         .collect();
     assert_eq!(subsets.len(), 8);
 }
 
 #[test]
-fn time_is_shared_by_programs_and_goes_where_they_fail() {
+fn shares_time_fairly_and_favors_failing_cells() {
     let campaign = parse("minutes = 1", RUN).expect("a campaign");
     let (mut schedule, mut runs) = (
-        Schedule::new(&campaign, |cell, _| cell < 4, |_| false),
+        CampaignScheduler::new(&campaign, |cell, _| cell < 4, |_| false),
         [0; 4],
     );
     for _ in 0..220 {
-        let (cell, _) = schedule.begin(false).expect("a run");
+        let (cell, _) = schedule.start_next(false).expect("a run");
         runs[cell] += 1;
-        schedule.end(cell, cell == 1, if cell < 2 { 1 } else { 10 });
+        schedule.finish_run(cell, cell == 1, if cell < 2 { 1 } else { 10 });
     }
     assert!(
         runs[2..] == [10, 10] && runs[0] > 5 && runs[1] > 10 * runs[0],
         "{runs:?}"
     );
-    assert_eq!(schedule.begin(true), None);
+    assert_eq!(schedule.start_next(true), None);
 }
 
 #[test]
-fn mistakes_are_told() {
+fn reports_invalid_campaign_files() {
     for (head, run, expected) in [
         ("seeds = 2\nruns = 9", RUN, "cannot be used together"),
         ("runs = 3", RUN, "must be at least 4,"),
@@ -106,17 +111,17 @@ fn mistakes_are_told() {
 
 proptest! {
     #[test]
-    fn results_change_the_order_of_runs_and_never_which(
-        ends in prop::collection::vec((any::<bool>(), 0..99u64), 20),
+    fn results_affect_only_run_order(
+        results in prop::collection::vec((any::<bool>(), 0..99u64), 20),
     ) {
         let campaign = parse("seeds = 3", RUN).expect("a campaign");
-        let mut schedule = Schedule::new(&campaign, |_, _| true, |_| false);
+        let mut schedule = CampaignScheduler::new(&campaign, |_, _| true, |_| false);
         let mut done = BTreeSet::new();
-        for (has_failed, wall_ms) in ends {
-            let (cell, number) = schedule.begin(false).expect("a run");
-            prop_assert!(number < campaign.cells[cell].planned && done.insert((cell, number)));
-            schedule.end(cell, has_failed, wall_ms);
+        for (has_failed, wall_ms) in results {
+            let (cell, number) = schedule.start_next(false).expect("a run");
+            prop_assert!(number < campaign.cells[cell].planned_runs && done.insert((cell, number)));
+            schedule.finish_run(cell, has_failed, wall_ms);
         }
-        prop_assert_eq!(schedule.begin(false), None);
+        prop_assert_eq!(schedule.start_next(false), None);
     }
 }

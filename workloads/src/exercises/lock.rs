@@ -1,90 +1,93 @@
-//! `lock`: the entry condition of Lamport's mutual exclusion algorithm (*Time, clocks, and the
-//! ordering of events in a distributed system*, 1978).
+//! The `lock` exercise: checks the entry condition of Lamport's mutual exclusion algorithm (*Time,
+//! Clocks, and the Ordering of Events in a Distributed System*, 1978).
 
 use std::cmp::Ordering::Greater;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{Call, Check, Run, parse};
-use crate::event::{MessageEvent, MessageStep};
-use crate::pattern::order;
+use super::{CheckContext, CompletedOp, ExerciseCheck, parse_body};
+use crate::event::{MessageEvent, MessageEventKind};
+use crate::pattern::compare_values;
 
-/// A node enters only with a later `reply` from every other node, and no earlier request open.
+/// Checks that a node acquires the lock only after every other node has sent a `reply` with a later
+/// timestamp, and all earlier requests have been released.
 #[derive(Default)]
-pub(super) struct Permission(BTreeMap<String, Node>);
+pub(super) struct PermissionCheck(BTreeMap<String, NodeState>);
 
 #[derive(Default)]
-struct Node {
-    /// The time of its latest `request`.
-    request: Option<Value>,
-    /// The time of the request with which it last entered.
-    used: Option<Value>,
-    peers: BTreeMap<String, Peer>,
+struct NodeState {
+    /// The Lamport timestamp of the node's latest `request`.
+    request_ts: Option<Value>,
+    /// The timestamp of the request with which the node last acquired the lock.
+    acquired_ts: Option<Value>,
+    peers: BTreeMap<String, PeerState>,
 }
 
-/// The messages that a node has received from another one.
+/// The lock messages that a node has received from one peer.
 #[derive(Default)]
-struct Peer {
+struct PeerState {
     reply: Option<Value>,
     requests: Vec<Value>,
     releases: usize,
 }
 
 fn is_later(time: &Value, other: Option<&Value>) -> bool {
-    other.is_none_or(|other| order(time, other) == Some(Greater))
+    other.is_none_or(|other| compare_values(time, other) == Some(Greater))
 }
 
-impl Node {
-    /// Returns the reason why the node may not enter, if there is one.
-    fn obstacle<'a>(&self, mut others: impl Iterator<Item = &'a String>) -> Option<String> {
-        let request = self.request.as_ref();
-        let Some(time) = request.filter(|time| is_later(time, self.used.as_ref())) else {
+impl NodeState {
+    /// Returns the reason why the node may not acquire the lock, if there is one.
+    fn entry_violation<'a>(&self, mut others: impl Iterator<Item = &'a String>) -> Option<String> {
+        let request = self.request_ts.as_ref();
+        let Some(time) = request.filter(|time| is_later(time, self.acquired_ts.as_ref())) else {
             return Some("without sending a new request".to_owned());
         };
-        let silent = Peer::default();
+        let empty_state = PeerState::default();
         others.find_map(|name| {
-            let peer = self.peers.get(name).unwrap_or(&silent);
+            let peer = self.peers.get(name).unwrap_or(&empty_state);
             if !(peer.reply.as_ref()).is_some_and(|reply| is_later(reply, request)) {
                 return Some(format!(
                     "without a reply from {name} with a timestamp later than \
                     {time}"
                 ));
             }
-            let open = peer.requests.get(peer.releases)?;
-            is_later(time, Some(open)).then(|| {
-                format!("with ts {time}, before {name} released its earlier request (ts {open})")
+            let pending = peer.requests.get(peer.releases)?;
+            is_later(time, Some(pending)).then(|| {
+                format!("with ts {time}, before {name} released its earlier request (ts {pending})")
             })
         })
     }
 }
 
-impl Check for Permission {
+impl ExerciseCheck for PermissionCheck {
     const NAME: &str = "permission";
-    const PASSED: &str =
+    const PASS_SUMMARY: &str =
         "Nodes acquired the lock in request order and only after all peers had replied.";
-    const UNTESTED: &str = "no node acquired the lock in a cluster of two or more nodes";
+    const UNTESTED_REASON: &str = "no node acquired the lock in a cluster of two or more nodes";
 
-    fn on_call(&mut self, call: &Call<'_>, run: &mut Run) {
+    fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
         if !call.op.is_ok() || call.op.invocation.f != "acquire" || run.nodes.len() == 1 {
             return;
         }
         run.tested += 1;
         let (name, node) = (call.node(), self.0.entry(call.node().into()).or_default());
-        if let Some(obstacle) = node.obstacle(run.nodes.iter().filter(|other| *other != name)) {
-            let summary = format!("Lock acquired too early: {name} acquired the lock {obstacle}.");
-            run.findings.add(|| call.anomaly(summary));
+        if let Some(violation) =
+            node.entry_violation(run.nodes.iter().filter(|other| *other != name))
+        {
+            let summary = format!("Lock acquired too early: {name} acquired the lock {violation}.");
+            run.anomalies.push_with(|| call.anomaly(summary));
         }
-        node.used.clone_from(&node.request);
+        node.acquired_ts.clone_from(&node.request_ts);
     }
 
-    fn on_peer_message(&mut self, message: &MessageEvent, _: &mut Run) {
-        let body = parse(&message.body);
+    fn on_peer_message(&mut self, message: &MessageEvent, _: &mut CheckContext) {
+        let body = parse_body(&message.body);
         let (kind, time) = (body["type"].as_str(), &body["ts"]);
-        if message.step == MessageStep::Send {
+        if message.kind == MessageEventKind::Send {
             let node = self.0.entry(message.src.to_string()).or_default();
-            if kind == Some("request") && is_later(time, node.request.as_ref()) {
-                node.request = Some(time.clone());
+            if kind == Some("request") && is_later(time, node.request_ts.as_ref()) {
+                node.request_ts = Some(time.clone());
             }
             return;
         }

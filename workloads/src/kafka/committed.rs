@@ -1,176 +1,195 @@
-//! `committed-offsets`: what a node lists is safe to resume from, and commits are not ignored.
+//! The `committed-offsets` check: listed offsets must be safe to resume from, and commits must not
+//! be lost.
 //!
-//! The exercise leaves open whether the last commit or the greatest one counts, whether nodes share
-//! commits, how soon a commit shows, and whether the offset itself or the next one is listed. Two
-//! things hold for all of these:
+//! The exercise does not specify whether the latest or the greatest commit wins, whether nodes
+//! share commits, how soon a commit becomes visible, or whether a node lists the committed offset
+//! or the next one. Two properties hold under every interpretation:
 //!
-//! - A consumer that resumes at a listed offset passes over no message that is not committed.
-//! - When faults are healed and all commits of a key name the end of its log, a node lists that.
+//! - A consumer that resumes from a listed offset does not skip any uncommitted message.
+//! - Once all faults are healed and every commit of a key refers to the end of its log, some node
+//!   lists that offset.
 
 use std::collections::BTreeMap;
 
-use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Invocation, Operation};
 
 use super::wire::{self, COMMIT, LIST, POLL, SEND};
-use super::{Witness, witnessed};
+use super::{Witness, with_witnesses};
 use crate::monitor::Monitor;
 
-const NAME: &str = "committed-offsets";
+const CHECK_NAME: &str = "committed-offsets";
 
-/// See the module. Takes `O(n log n)` for n offsets in requests and answers.
+/// Checks committed offsets in `O(n log n)` time, where `n` is the number of offsets in requests
+/// and responses.
 #[derive(Debug, Default)]
-pub(super) struct CommittedCheck {
-    keys: BTreeMap<String, Commits>,
+pub(super) struct CommittedOffsetsCheck {
+    keys: BTreeMap<String, KeyCommits>,
     is_interrupted: bool,
 }
 
-/// What is known of one key.
+/// The messages, commits and listed offsets observed for one key.
 #[derive(Debug, Default)]
-struct Commits {
-    /// The offsets that have a message.
+struct KeyCommits {
+    /// The offsets that are known to hold a message.
     messages: BTreeMap<u64, Witness>,
-    /// The greatest offset that a client has asked to commit.
-    asked: Option<u64>,
-    /// Answers that go beyond the commits: by `asked` at that time, and the listed offset.
-    ahead: BTreeMap<(Option<u64>, u64), Witness>,
-    /// The least offset of an acknowledged commit of the final phase.
-    closed: Option<(u64, Witness)>,
-    /// The greatest answer since that commit, which may lack the key.
-    listed: Option<(Option<u64>, Witness)>,
+    /// The greatest offset that any client has tried to commit.
+    max_requested: Option<u64>,
+    /// Responses that listed an offset beyond all commits, keyed by `max_requested` at that time
+    /// and the listed offset.
+    listed_ahead: BTreeMap<(Option<u64>, u64), Witness>,
+    /// The lowest offset among the acknowledged commits of the final phase.
+    final_commit: Option<(u64, Witness)>,
+    /// The greatest offset listed since that commit. The inner `None` means that the response
+    /// omitted the key.
+    max_listed: Option<(Option<u64>, Witness)>,
 }
 
-impl Commits {
-    fn list(&mut self, listed: Option<u64>, op: &Operation) {
-        let next = self.asked.map_or(0, |asked| asked.saturating_add(1));
+impl KeyCommits {
+    fn on_list(&mut self, listed: Option<u64>, op: &Operation) {
+        let next = self
+            .max_requested
+            .map_or(0, |requested| requested.saturating_add(1));
         if let Some(listed) = listed.filter(|listed| *listed > next) {
-            let answer = self.ahead.entry((self.asked, listed));
-            answer.or_insert_with(|| Witness::of(op));
+            let entry = self.listed_ahead.entry((self.max_requested, listed));
+            entry.or_insert_with(|| Witness::from_op(op));
         }
-        let is_best = self.listed.as_ref().is_none_or(|(best, _)| listed >= *best);
-        if self.closed.is_some() && is_best {
-            self.listed = Some((listed, Witness::of(op)));
+        let is_best = self
+            .max_listed
+            .as_ref()
+            .is_none_or(|(best, _)| listed >= *best);
+        if self.final_commit.is_some() && is_best {
+            self.max_listed = Some((listed, Witness::from_op(op)));
         }
     }
 
-    fn find_uncommitted(&self, key: &str, findings: &mut Findings) {
-        for ((asked, listed), answer) in &self.ahead {
-            let next = asked.map_or(0, |asked| asked + 1);
+    fn find_uncommitted(&self, key: &str, anomalies: &mut AnomalyCollector) {
+        for ((requested, listed), response) in &self.listed_ahead {
+            let next = requested.map_or(0, |requested| requested + 1);
             let Some((offset, message)) = self.messages.range(next..*listed).next() else {
                 continue;
             };
-            findings.add(|| {
-                let asked = asked.map_or("any offset".to_owned(), |asked| {
+            anomalies.push_with(|| {
+                let asked = requested.map_or("any offset".to_owned(), |asked| {
                     format!("an offset above {asked}")
                 });
                 let text = format!(
                     "Uncommitted offset on key {key:?}: {} listed {listed} as the committed \
                      offset, but no client had committed {asked}. A consumer that resumes from the \
                      listed offset would miss the message at offset {offset}.",
-                    answer.node
+                    response.node
                 );
-                witnessed(Anomaly::new("uncommitted-offset", text), &[message, answer])
+                with_witnesses(
+                    Anomaly::new("uncommitted-offset", text),
+                    &[message, response],
+                )
             });
         }
     }
 
-    /// To leave a key out and to list 0 mean the same: a consumer begins at 0.
+    /// Returns `true` if no node has listed the final commit. An omitted key counts as offset 0,
+    /// because a consumer starts at 0 in both cases.
     fn is_lost(&self) -> bool {
-        let both = self.closed.as_ref().zip(self.listed.as_ref());
-        both.is_some_and(|((closed, _), (listed, _))| listed.unwrap_or(0) < *closed)
+        let both = self.final_commit.as_ref().zip(self.max_listed.as_ref());
+        both.is_some_and(|((committed, _), (listed, _))| listed.unwrap_or(0) < *committed)
     }
 
-    fn lost(&self, key: &str) -> Option<Anomaly> {
-        let ((closed, commit), (listed, answer)) = (self.closed.as_ref()?, self.listed.as_ref()?);
+    fn lost_commit_anomaly(&self, key: &str) -> Option<Anomaly> {
+        let ((committed, commit), (listed, response)) =
+            (self.final_commit.as_ref()?, self.max_listed.as_ref()?);
         let listed = listed.map_or("omitted the key".to_owned(), |it| format!("listed {it}"));
         let text = format!(
-            "Lost commit on key {key:?}: {} acknowledged the commit of offset {closed}, but no \
+            "Lost commit on key {key:?}: {} acknowledged the commit of offset {committed}, but no \
              node ever listed it ({} {listed}). A consumer that takes over the key would process \
              the same messages again.",
-            commit.node, answer.node
+            commit.node, response.node
         );
-        Some(witnessed(
+        Some(with_witnesses(
             Anomaly::new("lost-offset", text),
-            &[commit, answer],
+            &[commit, response],
         ))
     }
 }
 
-impl CommittedCheck {
-    fn key(&mut self, key: &str) -> &mut Commits {
+impl CommittedOffsetsCheck {
+    fn key_state(&mut self, key: &str) -> &mut KeyCommits {
         self.keys.entry(key.to_owned()).or_default()
     }
 }
 
-impl Monitor for CommittedCheck {
+impl Monitor for CommittedOffsetsCheck {
     fn name(&self) -> &'static str {
-        NAME
+        CHECK_NAME
     }
 
-    /// A commit counts from its request on, however it ends: one that fails may be done in part.
+    /// Records a commit when it is invoked, regardless of its outcome, because a failed commit may
+    /// have been partly applied.
     fn on_invoke(&mut self, op: &Invocation) {
-        for (key, offset) in wire::offsets(&op.value).filter(|_| op.f == COMMIT) {
-            let commits = self.key(key);
-            commits.asked = commits.asked.max(Some(offset));
+        for (key, offset) in wire::parse_offsets(&op.value).filter(|_| op.f == COMMIT) {
+            let commits = self.key_state(key);
+            commits.max_requested = commits.max_requested.max(Some(offset));
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let (result, witness) = (&op.completion.value, || Witness::of(op));
+        let (result, witness) = (&op.completion.value, || Witness::from_op(op));
         match op.invocation.f.as_str() {
             _ if !op.is_ok() => {}
             SEND => {
-                if let Some((key, offset, _)) = wire::sent(op) {
-                    self.key(key).messages.insert(offset, witness());
+                if let Some((key, offset, _)) = wire::parse_acked_send(op) {
+                    self.key_state(key).messages.insert(offset, witness());
                 }
             }
             POLL => {
                 for key in wire::keys(result) {
-                    let messages = &mut self.key(key).messages;
-                    for (offset, _) in wire::pairs(result, key) {
+                    let messages = &mut self.key_state(key).messages;
+                    for (offset, _) in wire::polled_messages(result, key) {
                         messages.entry(offset).or_insert_with(witness);
                     }
                 }
             }
             COMMIT if op.invocation.is_final => {
-                for (key, offset) in wire::offsets(result) {
-                    let closed = &mut self.key(key).closed;
-                    if closed.as_ref().is_none_or(|(least, _)| offset < *least) {
-                        *closed = Some((offset, witness()));
+                for (key, offset) in wire::parse_offsets(result) {
+                    let final_commit = &mut self.key_state(key).final_commit;
+                    if final_commit
+                        .as_ref()
+                        .is_none_or(|(lowest, _)| offset < *lowest)
+                    {
+                        *final_commit = Some((offset, witness()));
                     }
                 }
             }
             LIST => {
                 for key in wire::keys(&op.invocation.value) {
-                    self.key(key).list(result[key].as_u64(), op);
+                    self.key_state(key).on_list(result[key].as_u64(), op);
                 }
             }
             _ => {}
         }
     }
 
-    fn interrupted(&mut self) {
+    fn on_interrupt(&mut self) {
         self.is_interrupted = true;
     }
 
     fn has_converged(&self) -> bool {
-        !self.keys.values().any(Commits::is_lost)
+        !self.keys.values().any(KeyCommits::is_lost)
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut findings = Findings::new();
+        let mut anomalies = AnomalyCollector::new();
         for (key, commits) in &self.keys {
-            commits.find_uncommitted(key, &mut findings);
+            commits.find_uncommitted(key, &mut anomalies);
         }
         let ended = self.keys.iter().filter(|_| !self.is_interrupted);
         let lost = ended.clone().filter(|(_, commits)| commits.is_lost());
-        findings.extend(lost.filter_map(|(key, commits)| commits.lost(key)));
-        let tested = ended.filter(|(_, commits)| commits.listed.is_some());
-        findings
+        anomalies.extend(lost.filter_map(|(key, commits)| commits.lost_commit_anomaly(key)));
+        let tested = ended.filter(|(_, commits)| commits.max_listed.is_some());
+        anomalies
             .into_result(
-                NAME,
+                CHECK_NAME,
                 "No commit was lost, and only committed offsets were listed.",
             )
-            .if_tested(
+            .require_coverage(
                 tested.count() as u64,
                 "no commit was read back at the end of the run",
             )

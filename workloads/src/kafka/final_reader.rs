@@ -1,58 +1,59 @@
-//! The final phase of `kafka` at one node: every log is polled from its beginning to its end, the
-//! end is committed, and the committed offset is asked for.
+//! The final phase of `kafka` on one node. Each log is polled from start to end, its last offset is
+//! committed, and the committed offset is read back.
 
 use std::collections::BTreeMap;
 
 use checker::run::OpError;
 use serde_json::Value;
 
-use super::KEYS_AT_ONCE;
+use super::MAX_KEYS_PER_REQUEST;
 use super::wire::{self, COMMIT, Offsets, POLL};
-use crate::generator::Op;
+use crate::generator::GeneratedOp;
 
-/// What clients know of a log from their sends.
+/// The state of a log as far as clients know it from their sends.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Extent {
-    /// Number of sends, whatever became of them.
-    pub(super) sends: u32,
-    /// The greatest offset that was acknowledged.
-    pub(super) last: Option<u64>,
+pub(super) struct LogExtent {
+    /// Number of sends invoked, regardless of their outcome.
+    pub(super) send_count: u32,
+    /// The greatest acknowledged offset.
+    pub(super) max_acked_offset: Option<u64>,
 }
 
 /// A position in a log.
 #[derive(Debug, Clone)]
 struct Cursor {
     key: String,
-    /// Each poll with messages uses up one of its sends, so that invented messages have an end.
-    extent: Extent,
+    /// Each non-empty poll decrements `send_count`, so that polling ends even if a node keeps
+    /// inventing messages.
+    extent: LogExtent,
     /// The greatest offset that was polled.
     polled: Option<u64>,
 }
 
 impl Cursor {
-    fn is_at_the_end(&self) -> bool {
-        self.polled.is_some() && self.polled >= self.extent.last
+    fn is_at_end(&self) -> bool {
+        self.polled.is_some() && self.polled >= self.extent.max_acked_offset
     }
 }
 
-/// Works through the logs, a few at a time. A log that is behind is taken up again in the next
-/// pass, where it was left.
+/// Reads all logs, a few at a time. If the node lags behind on a log, that log is resumed from the
+/// same position in the next pass.
 #[derive(Debug, Clone)]
 pub(super) struct FinalReader {
-    /// The logs that this pass has not begun, the next one last.
+    /// The logs that this pass has not started, in reverse order.
     waiting: Vec<Cursor>,
-    /// The logs that are being polled, committed and listed. The last list that is not empty says
-    /// what is asked.
+    /// The logs that are being polled. The last non-empty stage of `polling`, `committing` and
+    /// `listing` determines the next request.
     polling: Vec<Cursor>,
     committing: Vec<Cursor>,
     listing: Vec<Cursor>,
-    /// The logs for the next pass.
-    later: Vec<Cursor>,
+    /// The logs that are deferred to the next pass.
+    deferred: Vec<Cursor>,
 }
 
 impl FinalReader {
-    pub(super) fn new(logs: &BTreeMap<String, Extent>) -> Self {
-        let cursor = |(key, extent): (&String, &Extent)| Cursor {
+    pub(super) fn new(logs: &BTreeMap<String, LogExtent>) -> Self {
+        let cursor = |(key, extent): (&String, &LogExtent)| Cursor {
             key: key.clone(),
             extent: *extent,
             polled: None,
@@ -62,40 +63,43 @@ impl FinalReader {
             polling: Vec::new(),
             committing: Vec::new(),
             listing: Vec::new(),
-            later: logs.iter().map(cursor).collect(),
+            deferred: logs.iter().map(cursor).collect(),
         }
     }
 
-    pub(super) fn begin_pass(&mut self) {
-        self.waiting.extend(self.later.drain(..).rev());
+    pub(super) fn start_pass(&mut self) {
+        self.waiting.extend(self.deferred.drain(..).rev());
     }
 
-    /// The next request of this pass.
-    pub(super) fn next(&mut self) -> Option<Op> {
-        let offsets = |cursors: &[Cursor], beyond: u64| -> Offsets {
-            let offset = |one: &Cursor| one.polled.map_or(0, |last| last.saturating_add(beyond));
-            let all = cursors.iter().map(|one| (one.key.clone(), offset(one)));
+    /// Returns the next operation of this pass, or `None` if the pass is complete.
+    pub(super) fn next_op(&mut self) -> Option<GeneratedOp> {
+        let offsets = |cursors: &[Cursor], delta: u64| -> Offsets {
+            let offset =
+                |cursor: &Cursor| cursor.polled.map_or(0, |last| last.saturating_add(delta));
+            let all = cursors
+                .iter()
+                .map(|cursor| (cursor.key.clone(), offset(cursor)));
             all.collect()
         };
         if !self.listing.is_empty() {
-            return Some(wire::list(self.listing.iter().map(|cursor| &cursor.key)));
+            return Some(wire::list_op(self.listing.iter().map(|cursor| &cursor.key)));
         }
-        while self.polling.len() + self.committing.len() < KEYS_AT_ONCE
+        while self.polling.len() + self.committing.len() < MAX_KEYS_PER_REQUEST
             && let Some(cursor) = self.waiting.pop()
         {
-            match cursor.is_at_the_end() {
+            match cursor.is_at_end() {
                 true => self.committing.push(cursor),
                 false => self.polling.push(cursor),
             }
         }
         if !self.committing.is_empty() {
-            return Some(wire::commit(&offsets(&self.committing, 0)));
+            return Some(wire::commit_op(&offsets(&self.committing, 0)));
         }
-        (!self.polling.is_empty()).then(|| wire::poll(&offsets(&self.polling, 1)))
+        (!self.polling.is_empty()).then(|| wire::poll_op(&offsets(&self.polling, 1)))
     }
 
-    /// Takes the result of the last request.
-    pub(super) fn answered(&mut self, f: &str, result: &Value) {
+    /// Handles the result of the last operation, whose function was `f`.
+    pub(super) fn on_result(&mut self, f: &str, result: &Value) {
         match f {
             POLL => {
                 for cursor in std::mem::take(&mut self.polling) {
@@ -106,39 +110,42 @@ impl FinalReader {
             _ => {
                 let listed = |cursor: &Cursor| result[&cursor.key].as_u64().unwrap_or(0);
                 let is_behind = |cursor: &Cursor| Some(listed(cursor)) < cursor.polled;
-                self.later.extend(self.listing.drain(..).filter(is_behind));
+                self.deferred
+                    .extend(self.listing.drain(..).filter(is_behind));
             }
         }
     }
 
     fn advance(&mut self, mut cursor: Cursor, polled: &Value) {
-        let last = wire::pairs(polled, &cursor.key).map(|(offset, _)| offset);
+        let last = wire::polled_messages(polled, &cursor.key).map(|(offset, _)| offset);
         let last = last.max();
         if last <= cursor.polled {
-            // Without an acknowledged send there is nothing to wait for.
-            self.later.extend(cursor.extent.last.map(|_| cursor));
+            // Retry in the next pass only if some send was acknowledged.
+            self.deferred
+                .extend(cursor.extent.max_acked_offset.map(|_| cursor));
             return;
         }
         cursor.polled = last;
-        cursor.extent.sends = cursor.extent.sends.saturating_sub(1);
-        if cursor.is_at_the_end() {
+        cursor.extent.send_count = cursor.extent.send_count.saturating_sub(1);
+        if cursor.is_at_end() {
             self.committing.push(cursor);
-        } else if cursor.extent.sends > 0 {
+        } else if cursor.extent.send_count > 0 {
             self.polling.push(cursor);
         }
     }
 
-    /// The last request has failed. A node that is silent is not asked again in this pass.
-    pub(super) fn failed(&mut self, error: &OpError) {
+    /// Defers the logs of the failed operation to the next pass. If the node did not respond at
+    /// all, defers every remaining log.
+    pub(super) fn on_error(&mut self, error: &OpError) {
         let mut stages = [&mut self.listing, &mut self.committing, &mut self.polling];
-        if let Some(asked) = stages.iter_mut().find(|stage| !stage.is_empty()) {
-            self.later.append(asked);
+        if let Some(current) = stages.iter_mut().find(|stage| !stage.is_empty()) {
+            self.deferred.append(current);
         }
         if error.code.is_none() {
             for stage in stages {
-                self.later.append(stage);
+                self.deferred.append(stage);
             }
-            self.later.extend(self.waiting.drain(..).rev());
+            self.deferred.extend(self.waiting.drain(..).rev());
         }
     }
 }

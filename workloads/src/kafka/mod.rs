@@ -1,12 +1,12 @@
-//! `kafka`: append-only logs by key, with committed offsets.
+//! The `kafka` workload: one append-only log per key, with committed offsets.
 //!
-//! Each request is an operation of its own, so a commit that fails takes nothing from its poll.
+//! Each request is a separate operation, so a failed commit does not invalidate the poll before it.
 //!
 //! | `f` | invocation | `ok` |
 //! |---|---|---|
 //! | `send`, with a `key` | the message | `[offset, message]` |
 //! | `poll` | `{key: offset}` | `{key: [[offset, message], ...]}` |
-//! | `commit_offsets` | `{key: offset}` | the same |
+//! | `commit_offsets` | `{key: offset}` | `{key: offset}` |
 //! | `list_committed_offsets` | `[key, ...]` | `{key: offset}` |
 
 mod clients;
@@ -17,24 +17,27 @@ mod wire;
 
 use checker::run::{Anomaly, Operation};
 
-use crate::generator::NewGenerator;
-use crate::monitor::NewMonitor;
+use crate::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
 
-/// Its monitors, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[
+/// The monitors of this workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("kafka/log", |_| Box::new(log::LogCheck::default())),
     ("kafka/committed-offsets", |_| {
-        Box::new(committed::CommittedCheck::default())
+        Box::new(committed::CommittedOffsetsCheck::default())
     }),
 ];
 
-pub(crate) const CLIENTS: NewGenerator = |setup| Box::new(clients::Clients::new(setup));
+/// Creates the operation generator of this workload.
+pub(crate) const GENERATOR: GeneratorFactory =
+    |setup| Box::new(clients::KafkaGenerator::new(setup));
 
-/// Maximum number of keys in a request. A node may ask a service for each message that it returns,
-/// and must be done before the client gives up.
-const KEYS_AT_ONCE: usize = 3;
+/// Maximum number of keys in a request. It is small because a node may call a service for each
+/// message that it returns, and must finish before the client times out.
+const MAX_KEYS_PER_REQUEST: usize = 3;
 
-/// What is kept of an operation, as evidence.
+/// The parts of an operation that are kept as evidence: its history index, its message IDs and its
+/// node.
 #[derive(Debug, Clone)]
 struct Witness {
     op: u64,
@@ -43,7 +46,7 @@ struct Witness {
 }
 
 impl Witness {
-    fn of(op: &Operation) -> Self {
+    fn from_op(op: &Operation) -> Self {
         Self {
             op: op.invocation.index,
             messages: [op.invocation.message, op.completion.message],
@@ -52,8 +55,8 @@ impl Witness {
     }
 }
 
-/// An anomaly with these operations as its evidence, in the order of the history.
-fn witnessed(mut anomaly: Anomaly, witnesses: &[&Witness]) -> Anomaly {
+/// Adds the `witnesses` to the evidence of `anomaly`, in history order.
+fn with_witnesses(mut anomaly: Anomaly, witnesses: &[&Witness]) -> Anomaly {
     let mut witnesses = witnesses.to_vec();
     witnesses.sort_by_key(|witness| witness.op);
     witnesses.dedup_by_key(|witness| witness.op);

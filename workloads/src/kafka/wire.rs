@@ -1,24 +1,24 @@
-//! The requests of `kafka`, and its answers as they stand in histories.
+//! Builds `kafka` requests, and converts responses to and from their form in the history.
 
 use std::collections::BTreeMap;
 
-use checker::integer;
+use checker::json_integer;
 use checker::run::Operation;
 use protocol::{Reply, Request, number};
 use serde_json::{Map, Value, json};
 
-use crate::generator::Op;
+use crate::generator::GeneratedOp;
 
 pub(super) const SEND: &str = "send";
 pub(super) const POLL: &str = "poll";
 pub(super) const COMMIT: &str = "commit_offsets";
 pub(super) const LIST: &str = "list_committed_offsets";
 
-/// An offset for each of some keys.
+/// A map from keys to offsets.
 pub(super) type Offsets = BTreeMap<String, u64>;
 
-pub(super) fn send(key: &str, message: u64) -> Op {
-    Op {
+pub(super) fn send_op(key: &str, message: u64) -> GeneratedOp {
+    GeneratedOp {
         f: SEND,
         key: Some(key.into()),
         value: message.into(),
@@ -28,21 +28,21 @@ pub(super) fn send(key: &str, message: u64) -> Op {
     }
 }
 
-pub(super) fn poll(from: &Offsets) -> Op {
-    unkeyed([POLL, "poll_ok"], "offsets", json!(from))
+pub(super) fn poll_op(from: &Offsets) -> GeneratedOp {
+    multi_key_op([POLL, "poll_ok"], "offsets", json!(from))
 }
 
-pub(super) fn commit(up_to: &Offsets) -> Op {
-    unkeyed([COMMIT, "commit_offsets_ok"], "offsets", json!(up_to))
+pub(super) fn commit_op(up_to: &Offsets) -> GeneratedOp {
+    multi_key_op([COMMIT, "commit_offsets_ok"], "offsets", json!(up_to))
 }
 
-pub(super) fn list<'a>(keys: impl Iterator<Item = &'a String>) -> Op {
+pub(super) fn list_op<'a>(keys: impl Iterator<Item = &'a String>) -> GeneratedOp {
     let keys = keys.map(String::as_str).collect();
-    unkeyed([LIST, "list_committed_offsets_ok"], "keys", keys)
+    multi_key_op([LIST, "list_committed_offsets_ok"], "keys", keys)
 }
 
-fn unkeyed([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -> Op {
-    Op {
+fn multi_key_op([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -> GeneratedOp {
+    GeneratedOp {
         f,
         key: None,
         request: Request::new(f).with(field, value.clone()),
@@ -52,19 +52,25 @@ fn unkeyed([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -> Op 
     }
 }
 
-/// The result in a good answer. Keys without messages, and those without a committed offset (null,
-/// or a negative one), are left out.
+/// Extracts the history value from a successful response. Keys without messages are omitted, as are
+/// keys whose committed offset is null or negative.
 ///
 /// # Errors
-/// What was expected instead, to be read after "expected ".
-pub(super) fn result(op: &Op, reply: &Reply) -> Result<Value, String> {
+///
+/// If the response is malformed, returns a phrase that completes "expected ...".
+pub(super) fn parse_result(op: &GeneratedOp, reply: &Reply) -> Result<Value, String> {
     let mut result = Map::new();
     match op.f {
-        SEND => return Ok(json!([reply.whole("offset", number::whole)?, op.value])),
+        SEND => {
+            return Ok(json!([
+                reply.get_integer("offset", number::to_u64)?,
+                op.value
+            ]));
+        }
         POLL => {
-            for (key, pairs) in reply.map("msgs")?.filter(|(_, pairs)| !pairs.is_null()) {
+            for (key, pairs) in reply.get_map("msgs")?.filter(|(_, pairs)| !pairs.is_null()) {
                 let all = pairs.as_array();
-                let all = all.filter(|all| all.iter().all(|one| pair(one).is_some()));
+                let all = all.filter(|all| all.iter().all(|item| parse_pair(item).is_some()));
                 let expected = "in `msgs` a list of [offset, message] for each key, with offsets \
                                 that are whole numbers from 0 on";
                 if !all.ok_or(expected)?.is_empty() {
@@ -73,8 +79,12 @@ pub(super) fn result(op: &Op, reply: &Reply) -> Result<Value, String> {
             }
         }
         LIST => {
-            for (key, offset) in reply.map("offsets")?.filter(|(_, one)| !one.is_null()) {
-                let offset = integer(offset).ok_or("in `offsets` a whole number for each key")?;
+            for (key, offset) in reply
+                .get_map("offsets")?
+                .filter(|(_, value)| !value.is_null())
+            {
+                let offset =
+                    json_integer(offset).ok_or("in `offsets` a whole number for each key")?;
                 if let Ok(offset) = u64::try_from(offset) {
                     result.insert(key.clone(), offset.into());
                 }
@@ -85,30 +95,30 @@ pub(super) fn result(op: &Op, reply: &Reply) -> Result<Value, String> {
     Ok(result.into())
 }
 
-/// The offset and the message in `[offset, message]`.
-pub(super) fn pair(pair: &Value) -> Option<(u64, &Value)> {
+/// Parses an `[offset, message]` pair.
+pub(super) fn parse_pair(pair: &Value) -> Option<(u64, &Value)> {
     match &pair.as_array()?[..] {
-        [offset, message] => Some((number::whole(offset)?, message)),
+        [offset, message] => Some((number::to_u64(offset)?, message)),
         _ => None,
     }
 }
 
-/// The keys and offsets in `{key: offset}`.
-pub(super) fn offsets(map: &Value) -> impl Iterator<Item = (&str, u64)> {
+/// Iterates over the entries of a `{key: offset}` object.
+pub(super) fn parse_offsets(map: &Value) -> impl Iterator<Item = (&str, u64)> {
     let all = map.as_object().into_iter().flatten();
-    all.filter_map(|(key, offset)| Some((key.as_str(), number::whole(offset)?)))
+    all.filter_map(|(key, offset)| Some((key.as_str(), number::to_u64(offset)?)))
 }
 
-/// The offsets and messages of a key in the result of a poll.
-pub(super) fn pairs<'a>(
+/// Iterates over the `(offset, message)` pairs for `key` in the result of a poll.
+pub(super) fn polled_messages<'a>(
     result: &'a Value,
     key: &str,
 ) -> impl Iterator<Item = (u64, &'a Value)> + use<'a> {
     let all = result[key].as_array().into_iter().flatten();
-    all.filter_map(pair)
+    all.filter_map(parse_pair)
 }
 
-/// The keys in `[key, ...]` or in `{key: ...}`.
+/// Iterates over the keys of either a `[key, ...]` array or a `{key: ...}` object.
 pub(super) fn keys(value: &Value) -> impl Iterator<Item = &str> {
     let listed = value.as_array().into_iter().flatten();
     let mapped = value.as_object().into_iter().flat_map(Map::keys);
@@ -116,13 +126,13 @@ pub(super) fn keys(value: &Value) -> impl Iterator<Item = &str> {
     listed.chain(mapped.map(String::as_str))
 }
 
-/// The key of a send.
-pub(super) fn key(key: Option<&Value>) -> &str {
+/// Returns the key of a send as a string, or an empty string if it is missing.
+pub(super) fn key_str(key: Option<&Value>) -> &str {
     key.and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The key, the offset and the message of a send that was acknowledged.
-pub(super) fn sent(op: &Operation) -> Option<(&str, u64, &Value)> {
-    let (offset, message) = pair(&op.completion.value).filter(|_| op.is_ok())?;
-    Some((key(op.invocation.key.as_ref()), offset, message))
+/// Returns the key, offset and message of an acknowledged send.
+pub(super) fn parse_acked_send(op: &Operation) -> Option<(&str, u64, &Value)> {
+    let (offset, message) = parse_pair(&op.completion.value).filter(|_| op.is_ok())?;
+    Some((key_str(op.invocation.key.as_ref()), offset, message))
 }

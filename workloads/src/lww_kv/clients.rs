@@ -1,4 +1,5 @@
-//! What clients of `lww-kv` do: write, read, and carry entries between nodes.
+//! Generates `lww-kv` operations. Clients write, read, and relay entries between nodes through
+//! merges.
 
 use std::collections::BTreeMap;
 
@@ -7,39 +8,41 @@ use protocol::{Reply, Request, number};
 use serde_json::{Map, Value};
 
 use super::entry::{Entry, Timestamp};
-use super::keys::{DRAWN_TIES, Keys, TIES};
-use super::pool::Pool;
-use crate::generator::{ClientView, Generator, Op, Setup};
-use crate::random::Stream;
-use crate::rounds::{ClientQueues, Rounds};
-use crate::values::Values;
+use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
+use super::pool::EntryPool;
+use crate::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
+use crate::random::RandomStream;
+use crate::rounds::{ClientQueues, RoundScheduler};
+use crate::values::ValueGenerator;
 
-/// Fields of a read's answer that do not belong to the entry.
-const NOT_OF_THE_ENTRY: &[&str] = &["type", "msg_id", "in_reply_to", "key"];
-/// Timestamps made by clients are whole numbers above this one: long past for every clock.
-const FIRST_TS: u64 = 1000;
-/// Maximum number of steps by which a client's timestamp goes back.
-const LAG: u64 = 16;
+/// Fields of a read response that are not part of the entry.
+const NON_ENTRY_FIELDS: &[&str] = &["type", "msg_id", "in_reply_to", "key"];
+/// Base of the integer timestamps that clients generate. They lie far in the past for any wall
+/// clock.
+const BASE_TS: u64 = 1000;
+/// Maximum random offset of a generated timestamp, in turns. It makes timestamps arrive out of
+/// order.
+const MAX_TS_JITTER: u64 = 16;
 
-/// See the module.
-pub(super) struct Clients {
-    nodes: usize,
-    clients: usize,
+/// The operation generator for the `lww-kv` workload.
+pub(super) struct LwwKvGenerator {
+    node_count: usize,
+    client_count: usize,
     keys: Keys,
-    /// By slot: how many operations it has drawn.
-    turns: Vec<u64>,
-    values: Values,
-    pool: Pool,
-    /// By number of the tied key: its two entries, once they are made.
-    ties: BTreeMap<usize, [Entry; 2]>,
-    /// By tied key and node: how many merges of it were sent there.
-    tied: BTreeMap<(usize, usize), usize>,
-    rounds: Rounds<FinalOp>,
-    in_final: bool,
-    /// Whether nodes talked when the current final pass began.
-    nodes_talk: bool,
-    /// By node and key: what the current final pass has read.
-    read: BTreeMap<(usize, String), Option<Entry>>,
+    /// Number of operations generated for each client slot.
+    op_counts: Vec<u64>,
+    values: ValueGenerator,
+    pool: EntryPool,
+    /// The two conflicting entries of each tie key, by index. They are created on first use.
+    tie_pairs: BTreeMap<usize, [Entry; 2]>,
+    /// Number of merges sent for each `(tie index, node)` pair.
+    tie_merge_counts: BTreeMap<(usize, usize), usize>,
+    rounds: RoundScheduler<FinalOp>,
+    in_final_phase: bool,
+    /// Whether nodes had exchanged any messages when the current final pass started.
+    nodes_communicate: bool,
+    /// The result of each `(node, key)` read in the current final pass.
+    final_reads: BTreeMap<(usize, String), Option<Entry>>,
 }
 
 #[derive(Debug, Clone)]
@@ -48,122 +51,154 @@ enum FinalOp {
     Merge(Map<String, Value>),
 }
 
-impl Clients {
-    pub(super) fn new(setup: &Setup<'_>) -> Self {
-        let clients = setup.options.client_count();
+impl LwwKvGenerator {
+    pub(super) fn new(setup: &RunSetup<'_>) -> Self {
+        let client_count = setup.options.client_count();
         Self {
-            nodes: setup.node_ids.len(),
-            clients,
+            node_count: setup.node_ids.len(),
+            client_count,
             keys: Keys::new(setup.options.key_count),
-            turns: vec![0; clients],
-            values: Values::new(clients),
-            pool: Pool::default(),
-            ties: BTreeMap::new(),
-            tied: BTreeMap::new(),
-            rounds: Rounds::default(),
-            in_final: false,
-            nodes_talk: false,
-            read: BTreeMap::new(),
+            op_counts: vec![0; client_count],
+            values: ValueGenerator::new(client_count),
+            pool: EntryPool::default(),
+            tie_pairs: BTreeMap::new(),
+            tie_merge_counts: BTreeMap::new(),
+            rounds: RoundScheduler::default(),
+            in_final_phase: false,
+            nodes_communicate: false,
+            final_reads: BTreeMap::new(),
         }
     }
 
-    fn draw_read(&self, random: &mut Stream) -> Op {
-        let share = random.below(10);
-        let keys = match share {
-            0 => &self.keys.never,
-            1..=2 => &self.keys.merged,
+    fn generate_read(&self, random: &mut RandomStream) -> GeneratedOp {
+        let roll = random.below(10);
+        let keys = match roll {
+            0 => &self.keys.unwritten,
+            1..=2 => &self.keys.merge_only,
             3..=4 => &self.keys.ties,
             _ => &self.keys.written,
         };
-        read(pick(keys, random))
+        read_op(sample_key(keys, random))
     }
 
-    /// A merge of entries that clients know: late, repeated, in any order. While nodes
-    /// replicate themselves, clients carry nothing between them, but a node may get its own
-    /// entries again.
-    fn draw_carry(&self, process: ClientView, random: &mut Stream) -> Option<Op> {
+    /// Generates a merge of previously observed entries, which may be stale, duplicated or
+    /// reordered.
+    ///
+    /// If the nodes replicate on their own, clients do not relay entries between them, but a node
+    /// may still receive its own entries again.
+    fn generate_relay_merge(
+        &self,
+        process: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
         let mut entries = Map::new();
         for _ in 0..random.between(1, 3) {
-            let from_others = !process.nodes_talk && random.chance(4, 5);
-            if let Some(seen) = self.pool.draw(process.node, from_others, random)
-                && self.may_get(process.node, &seen.key)
+            let from_others = !process.nodes_communicate && random.random_ratio(4, 5);
+            if let Some(seen) = self.pool.sample(process.node, from_others, random)
+                && self.can_relay_to(process.node, &seen.key)
             {
                 entries.insert(seen.key.clone(), seen.entry.fields.clone().into());
             }
         }
-        (!entries.is_empty()).then(|| merge(entries))
+        (!entries.is_empty()).then(|| merge_op(entries))
     }
 
-    /// Whether an entry of this key may be carried to a node: a tie only where one was made.
-    fn may_get(&self, node: usize, key: &str) -> bool {
+    /// Returns `true` if an entry for `key` may be relayed to `node`. A tie key is relayed only to
+    /// nodes that have already been sent a merge for it.
+    fn can_relay_to(&self, node: usize, key: &str) -> bool {
         let tie = self.keys.ties.iter().position(|tie| tie == key);
-        tie.is_none_or(|tie| self.tied.contains_key(&(tie, node)))
+        tie.is_none_or(|tie| self.tie_merge_counts.contains_key(&(tie, node)))
     }
 
-    /// A merge of an entry of the client's own, for a key without other writes. Its
-    /// timestamp is unique and grows slowly, so that older and newer ones take turns.
-    fn draw_own(&mut self, slot: usize, turn: u64, random: &mut Stream) -> Op {
-        let lag = random.below(LAG);
-        let unique = (turn + lag) * LAG + lag;
-        let ts = FIRST_TS + unique * self.clients as u64 + slot as u64;
-        let key = pick(&self.keys.merged, random).to_owned();
-        // A merge must also take a newer timestamp when the value is the same.
-        let value = match random.chance(1, 3) {
+    /// Generates a merge of a client-created entry, for a key that only merges write. The
+    /// timestamps are unique and increase with jitter, so that nodes receive both older and newer
+    /// entries.
+    fn generate_synthetic_merge(
+        &mut self,
+        slot: usize,
+        turn: u64,
+        random: &mut RandomStream,
+    ) -> GeneratedOp {
+        let jitter = random.below(MAX_TS_JITTER);
+        let unique = (turn + jitter) * MAX_TS_JITTER + jitter;
+        let ts = BASE_TS + unique * self.client_count as u64 + slot as u64;
+        let key = sample_key(&self.keys.merge_only, random).to_owned();
+        // Repeat a value sometimes: a merge must adopt a newer timestamp even if the value is
+        // unchanged.
+        let value = match random.random_ratio(1, 3) {
             true => "repeated".to_owned(),
-            false => self.values.text(slot, &key),
+            false => self.values.next_string(slot, &key),
         };
         let entry = Entry::new(&value, ts);
-        merge(Map::from_iter([(key, entry.fields.into())]))
+        merge_op(Map::from_iter([(key, entry.fields.into())]))
     }
 
-    /// A merge of one of two entries with the same timestamp. Nodes get them in different orders.
-    fn draw_tie(&mut self, node: usize, random: &mut Stream) -> Option<Op> {
-        let tie = random.below(DRAWN_TIES as u64) as usize;
-        self.make_pair(tie)?;
-        let before = self.tied.entry((tie, node)).or_default();
-        let which = match *before {
+    /// Generates a merge of one of two entries with equal timestamps. Different nodes receive the
+    /// two in different orders.
+    fn generate_tie_merge(
+        &mut self,
+        node: usize,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let tie = random.below(MAIN_PHASE_TIE_KEY_COUNT as u64) as usize;
+        self.get_or_create_tie_pair(tie)?;
+        let merge_count = self.tie_merge_counts.entry((tie, node)).or_default();
+        let which = match *merge_count {
             0 => (node + tie) % 2,
             1 => (node + tie + 1) % 2,
             _ => random.below(2) as usize,
         };
-        *before += 1;
-        let entry = self.ties.get(&tie)?[which].fields.clone();
+        *merge_count += 1;
+        let entry = self.tie_pairs.get(&tie)?[which].fields.clone();
         let key = self.keys.ties[tie].clone();
-        Some(merge(Map::from_iter([(key, entry.into())])))
+        Some(merge_op(Map::from_iter([(key, entry.into())])))
     }
 
-    /// Makes the two entries of a tied key, if it is known how.
-    fn make_pair(&mut self, tie: usize) -> Option<&[Entry; 2]> {
-        if !self.ties.contains_key(&tie) {
-            let pair = pair_of(tie, self.pool.two_origins(self.nodes)?);
-            self.ties.insert(tie, pair);
+    /// Returns the two entries of a tie key, creating them on first use. Returns `None` if the pool
+    /// cannot supply their origin fields yet.
+    fn get_or_create_tie_pair(&mut self, tie: usize) -> Option<&[Entry; 2]> {
+        if !self.tie_pairs.contains_key(&tie) {
+            let pair = new_tie_pair(
+                tie,
+                self.pool.extra_fields_for_two_writers(self.node_count)?,
+            );
+            self.tie_pairs.insert(tie, pair);
         }
-        self.ties.get(&tie)
+        self.tie_pairs.get(&tie)
     }
 
-    /// What clients do in a phase of a final pass: the first client of each node reads every key;
-    /// if nodes do not talk, it then merges what the others have, and reads again. The first pass
-    /// begins with ties.
+    /// Returns each client's operations for one phase of a final pass, or `None` after the last
+    /// phase.
+    ///
+    /// The first client of each node reads every key. If the nodes do not communicate, it then
+    /// merges the entries of the other nodes and reads again. The first pass starts with merges of
+    /// tied entries.
     fn next_phase(&mut self, pass: u32, phase: u32) -> Option<ClientQueues<FinalOp>> {
-        let nodes = 0..self.nodes.min(self.clients);
+        let nodes = 0..self.node_count.min(self.client_count);
         match phase {
-            0 if pass == 0 => Some(nodes.map(|node| self.tie_at_once(node)).collect()),
+            0 if pass == 0 => Some(
+                nodes
+                    .map(|node| self.simultaneous_tie_merge(node))
+                    .collect(),
+            ),
             0 => Some(ClientQueues::new()),
             1 => Some(nodes.map(|_| self.read_all()).collect()),
-            2 if !self.nodes_talk => Some(nodes.map(|node| self.exchange(node)).collect()),
-            3 if !self.nodes_talk && self.nodes > 1 => {
+            2 if !self.nodes_communicate => {
+                Some(nodes.map(|node| self.catch_up_merges(node)).collect())
+            }
+            3 if !self.nodes_communicate && self.node_count > 1 => {
                 Some(nodes.map(|_| self.read_all()).collect())
             }
             _ => None,
         }
     }
 
-    /// A merge of ties that all nodes get in the same moment, so that nodes that replicate
-    /// themselves cannot have told each other the one entry before the other comes.
-    fn tie_at_once<C: FromIterator<FinalOp>>(&mut self, node: usize) -> C {
+    /// Returns a merge of tied entries that all nodes receive simultaneously, so that replication
+    /// cannot deliver one entry of a pair before the client delivers the other.
+    fn simultaneous_tie_merge<C: FromIterator<FinalOp>>(&mut self, node: usize) -> C {
         let mut entries = Map::new();
-        for tie in DRAWN_TIES..TIES {
-            if let Some(pair) = self.make_pair(tie) {
+        for tie in MAIN_PHASE_TIE_KEY_COUNT..TIE_KEY_COUNT {
+            if let Some(pair) = self.get_or_create_tie_pair(tie) {
                 let entry = pair[(node + tie) % 2].fields.clone();
                 entries.insert(self.keys.ties[tie].clone(), entry.into());
             }
@@ -176,15 +211,19 @@ impl Clients {
         self.keys.all().cloned().map(FinalOp::Read).collect()
     }
 
-    /// Merges that bring a node everything newest that it has not shown; several if entries are
-    /// tied, because a merge has one entry a key.
-    fn exchange<C: FromIterator<FinalOp>>(&self, node: usize) -> C {
+    /// Returns the merges that give `node` all the newest entries that it did not return. Tied
+    /// entries need separate merges, because a merge has one entry per key.
+    fn catch_up_merges<C: FromIterator<FinalOp>>(&self, node: usize) -> C {
         let mut merges: Vec<Map<String, Value>> = Vec::new();
         for key in self.keys.all() {
-            let has = self.read.get(&(node, key.clone())).and_then(Option::as_ref);
-            let lacking = self.pool.newest(key).iter();
-            let lacking = lacking.filter(|entry| !has.is_some_and(|has| has.same(entry)));
-            for (layer, entry) in lacking.enumerate() {
+            let current = self
+                .final_reads
+                .get(&(node, key.clone()))
+                .and_then(Option::as_ref);
+            let missing = self.pool.newest(key).iter();
+            let missing = missing
+                .filter(|entry| !current.is_some_and(|current| current.is_same_write(entry)));
+            for (layer, entry) in missing.enumerate() {
                 if merges.len() == layer {
                     merges.push(Map::new());
                 }
@@ -195,72 +234,87 @@ impl Clients {
     }
 }
 
-impl Generator for Clients {
-    fn next(&mut self, process: ClientView, random: &mut Stream) -> Option<Op> {
-        let turn = self.turns[process.slot];
-        self.turns[process.slot] += 1;
-        let key = pick(&self.keys.written, random).to_owned();
-        let drawn = match random.below(100) {
-            0..30 => Some(self.draw_read(random)),
-            30..52 => self.draw_carry(process, random),
-            52..61 => Some(self.draw_own(process.slot, turn, random)),
-            61..70 => self.draw_tie(process.node, random),
+impl Generator for LwwKvGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        let turn = self.op_counts[process.slot];
+        self.op_counts[process.slot] += 1;
+        let key = sample_key(&self.keys.written, random).to_owned();
+        let generated = match random.below(100) {
+            0..30 => Some(self.generate_read(random)),
+            30..52 => self.generate_relay_merge(process, random),
+            52..61 => Some(self.generate_synthetic_merge(process.slot, turn, random)),
+            61..70 => self.generate_tie_merge(process.node, random),
             _ => None,
         };
-        Some(drawn.unwrap_or_else(|| write(&key, &self.values.text(process.slot, &key))))
+        Some(
+            generated
+                .unwrap_or_else(|| write_op(&key, &self.values.next_string(process.slot, &key))),
+        )
     }
 
-    fn final_read(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
-        self.in_final = true;
+    fn next_final_op(
+        &mut self,
+        pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
+        self.in_final_phase = true;
         if round == 0 && process.slot == 0 {
-            self.read.clear();
-            self.nodes_talk = process.nodes_talk;
+            self.final_reads.clear();
+            self.nodes_communicate = process.nodes_communicate;
         }
         let mut rounds = std::mem::take(&mut self.rounds);
-        let taken = rounds.next((pass, round), process.slot, |phase| {
+        let next_op = rounds.next_op((pass, round), process.slot, |phase| {
             self.next_phase(pass, phase)
         });
         self.rounds = rounds;
-        Some(match taken? {
-            FinalOp::Read(key) => read(&key),
-            FinalOp::Merge(entries) => merge(entries),
+        Some(match next_op? {
+            FinalOp::Read(key) => read_op(&key),
+            FinalOp::Merge(entries) => merge_op(entries),
         })
     }
 
-    fn value(&mut self, process: ClientView, op: &Op, reply: &Reply) -> Result<Value, String> {
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
         let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
         match op.f {
             "write" => {
-                let ts = Timestamp::of(reply.get("ts")).ok_or("a field `ts` with a number")?;
+                let ts =
+                    Timestamp::from_json(reply.get("ts")).ok_or("a field `ts` with a number")?;
                 let mut fields = Map::new();
                 fields.insert("value".to_owned(), op.value.clone());
                 fields.insert("ts".to_owned(), Value::Number(ts.0));
-                if let Some(entry) = Entry::of(&fields) {
-                    self.pool.learn(process.node, key, &entry);
+                if let Some(entry) = Entry::from_fields(&fields) {
+                    self.pool.record(process.node, key, &entry);
                 }
                 Ok(fields.into())
             }
-            "kv_read" => self.take_read(process, key, reply),
+            "kv_read" => self.on_read_response(process, key, reply),
             _ => {
-                let updated = reply.whole("updated", number::whole)?;
-                self.take_merge(process, op);
+                let updated = reply.get_integer("updated", number::to_u64)?;
+                self.on_merge_response(process, op);
                 Ok(Map::from_iter([("updated".to_owned(), updated.into())]).into())
             }
         }
     }
 
-    fn failed(&mut self, process: ClientView, op: &Op, error: &OpError) {
-        if self.in_final && op.f == "kv_read" && error.code == Some(20) {
+    fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
+        if self.in_final_phase && op.f == "kv_read" && error.code == Some(20) {
             let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
-            self.read.insert((process.node, key.to_owned()), None);
+            self.final_reads
+                .insert((process.node, key.to_owned()), None);
         }
     }
 }
 
-impl Clients {
-    fn take_read(
+impl LwwKvGenerator {
+    fn on_read_response(
         &mut self,
-        process: ClientView,
+        process: ClientContext,
         key: &str,
         reply: &Reply,
     ) -> Result<Value, String> {
@@ -268,52 +322,52 @@ impl Clients {
             return Err(format!("the key that was asked for, {key:?}"));
         }
         let mut fields = reply.body.clone();
-        fields.retain(|name, _| !NOT_OF_THE_ENTRY.contains(&name.as_str()));
+        fields.retain(|name, _| !NON_ENTRY_FIELDS.contains(&name.as_str()));
         let value = fields.get("value").unwrap_or(&Value::Null);
-        match Entry::of(&fields) {
+        match Entry::from_fields(&fields) {
             Some(entry) if !value.is_null() => {
-                self.pool.learn(process.node, key, &entry);
-                self.pool.learn_fields(process.node, &fields);
-                if self.in_final {
-                    self.read
+                self.pool.record(process.node, key, &entry);
+                self.pool.record_extra_fields(process.node, &fields);
+                if self.in_final_phase {
+                    self.final_reads
                         .insert((process.node, key.to_owned()), Some(entry));
                 }
             }
             None if !value.is_null() => {
                 return Err("a field `ts` with a number beside the value".to_owned());
             }
-            // A null for a missing key is well-formed; that it is wrong is for the checks to say.
+            // A null value for a missing key is well-formed. The checks report it as an anomaly.
             _ => {}
         }
         Ok(fields.into())
     }
 
-    fn take_merge(&mut self, process: ClientView, op: &Op) {
+    fn on_merge_response(&mut self, process: ClientContext, op: &GeneratedOp) {
         for (key, fields) in op.value.as_object().into_iter().flatten() {
-            if let Some(entry) = fields.as_object().and_then(Entry::of) {
-                self.pool.learn(process.node, key, &entry);
+            if let Some(entry) = fields.as_object().and_then(Entry::from_fields) {
+                self.pool.record(process.node, key, &entry);
             }
         }
     }
 }
 
-/// Two entries for a tied key: the same timestamp, different values.
-fn pair_of(tie: usize, origins: [Map<String, Value>; 2]) -> [Entry; 2] {
+/// Creates two entries for a tie key, with the same timestamp and different values.
+fn new_tie_pair(tie: usize, origins: [Map<String, Value>; 2]) -> [Entry; 2] {
     let mut which = ["left", "right"].into_iter();
     origins.map(|extras| {
         let value = format!("{}-{tie}", which.next().unwrap_or_default());
-        let mut entry = Entry::new(&value, FIRST_TS + tie as u64);
+        let mut entry = Entry::new(&value, BASE_TS + tie as u64);
         entry.fields.extend(extras);
         entry
     })
 }
 
-fn pick<'a>(keys: &'a [String], random: &mut Stream) -> &'a str {
-    random.pick(keys).map_or("", String::as_str)
+fn sample_key<'a>(keys: &'a [String], random: &mut RandomStream) -> &'a str {
+    random.choose(keys).map_or("", String::as_str)
 }
 
-fn write(key: &str, value: &str) -> Op {
-    Op {
+fn write_op(key: &str, value: &str) -> GeneratedOp {
+    GeneratedOp {
         f: "write",
         key: Some(key.into()),
         value: value.into(),
@@ -323,8 +377,8 @@ fn write(key: &str, value: &str) -> Op {
     }
 }
 
-fn read(key: &str) -> Op {
-    Op {
+fn read_op(key: &str) -> GeneratedOp {
+    GeneratedOp {
         f: "kv_read",
         key: Some(key.into()),
         value: Value::Null,
@@ -334,8 +388,8 @@ fn read(key: &str) -> Op {
     }
 }
 
-fn merge(entries: Map<String, Value>) -> Op {
-    Op {
+fn merge_op(entries: Map<String, Value>) -> GeneratedOp {
+    GeneratedOp {
         f: "kv_merge",
         key: None,
         value: entries.clone().into(),

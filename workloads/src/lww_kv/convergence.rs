@@ -1,22 +1,23 @@
-//! The check `convergence`: in the end every node returns the write with the greatest timestamp.
+//! The `convergence` check: at the end of a run, every node must return the write with the greatest
+//! timestamp.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::run::{Anomaly, CheckResult, Findings, Operation};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Operation};
 
 use super::entry::Entry;
-use super::keys::is_tie;
-use super::ledger::{answered, key_of, merged};
+use super::keys::is_tie_key;
+use super::ledger::{merge_entries, op_key, response_entry};
 use crate::monitor::Monitor;
 
-/// See the module. It looks at the last read of each key on each node in the final phase.
+/// Checks convergence, using the last read of each key on each node in the final phase.
 #[derive(Debug, Default)]
 pub(super) struct ConvergenceCheck {
     nodes: Vec<String>,
-    /// By key: what was acknowledged.
-    acknowledged: BTreeMap<String, Vec<Acknowledged>>,
-    /// By key and node: the last final read.
-    last: BTreeMap<String, BTreeMap<String, Operation>>,
+    /// The acknowledged entries of each key.
+    acknowledged: BTreeMap<String, Vec<AckedEntry>>,
+    /// The last read of the final phase, by key and then by node.
+    final_reads: BTreeMap<String, BTreeMap<String, Operation>>,
     /// Nodes that did not acknowledge the last merge of the final phase.
     unmerged: BTreeSet<String>,
     writes: u64,
@@ -24,12 +25,12 @@ pub(super) struct ConvergenceCheck {
 
 /// An entry that a node acknowledged.
 #[derive(Debug)]
-struct Acknowledged {
+struct AckedEntry {
     entry: Entry,
     is_write: bool,
-    /// Indexes of invocation and completion.
-    begin: u64,
-    end: u64,
+    /// The history index of the invocation.
+    invoke_index: u64,
+    complete_index: u64,
 }
 
 impl ConvergenceCheck {
@@ -40,12 +41,12 @@ impl ConvergenceCheck {
         }
     }
 
-    fn acknowledge(&mut self, op: &Operation, key: &str, entry: Entry) {
-        let acknowledged = Acknowledged {
+    fn record_ack(&mut self, op: &Operation, key: &str, entry: Entry) {
+        let acknowledged = AckedEntry {
             entry,
             is_write: op.invocation.f == "write",
-            begin: op.invocation.index,
-            end: op.completion.index,
+            invoke_index: op.invocation.index,
+            complete_index: op.completion.index,
         };
         self.acknowledged
             .entry(key.to_owned())
@@ -54,13 +55,13 @@ impl ConvergenceCheck {
     }
 
     fn on_write(&mut self, op: &Operation) {
-        let Some(mut entry) = answered(op) else {
+        let Some(mut entry) = response_entry(op) else {
             return;
         };
         let value = op.invocation.value.clone();
         entry.fields.insert("value".to_owned(), value);
         self.writes += 1;
-        self.acknowledge(op, key_of(&op.invocation), entry);
+        self.record_ack(op, op_key(&op.invocation), entry);
     }
 
     fn on_merge(&mut self, op: &Operation) {
@@ -71,73 +72,77 @@ impl ConvergenceCheck {
             }
         }
         if op.is_ok() {
-            for (key, entry) in merged(&op.invocation) {
-                self.acknowledge(op, key, entry);
+            for (key, entry) in merge_entries(&op.invocation) {
+                self.record_ack(op, key, entry);
             }
         }
     }
 
-    /// Judges all keys: every node must have the newest entry, and the same. Nodes may decide ties
-    /// differently, which another check judges, but not while they still exchange entries.
-    fn judge(&self, with_ties: bool) -> Judged<'_> {
-        let mut judged = Judged::default();
+    /// Checks that every node has the same, newest entry for every key.
+    ///
+    /// The values of tie keys are compared only if `with_ties` is set. That keeps the final phase
+    /// going while nodes disagree on a tie, but leaves the verdict on ties to the `ties` check.
+    fn check(&self, with_ties: bool) -> ConvergenceReport<'_> {
+        let mut report = ConvergenceReport::default();
         for (key, acknowledged) in &self.acknowledged {
-            self.judge_key(key, acknowledged, with_ties, &mut judged);
+            self.check_key(key, acknowledged, with_ties, &mut report);
         }
-        judged
+        report
     }
 
-    fn judge_key<'a>(
+    fn check_key<'a>(
         &'a self,
         key: &str,
-        acknowledged: &[Acknowledged],
+        acknowledged: &[AckedEntry],
         with_ties: bool,
-        judged: &mut Judged<'a>,
+        report: &mut ConvergenceReport<'a>,
     ) {
-        let reads = self.last.get(key);
+        let reads = self.final_reads.get(key);
         let mut finals: Vec<(&String, &Operation, Option<Entry>)> = Vec::new();
         for node in &self.nodes {
             match reads.and_then(|reads| reads.get(node)) {
-                Some(op) if counts(op) && !self.unmerged.contains(node) => {
-                    finals.push((node, op, answered(op)));
+                Some(op) if is_conclusive(op) && !self.unmerged.contains(node) => {
+                    finals.push((node, op, response_entry(op)));
                 }
-                _ => _ = judged.undecided.insert(node.as_str()),
+                _ => _ = report.undecided.insert(node.as_str()),
             }
         }
         let best = acknowledged
             .iter()
             .max_by(|a, b| a.entry.ts.cmp(&b.entry.ts));
-        let shown = finals
+        let newest_read = finals
             .iter()
             .filter_map(|(_, op, entry)| Some((*op, entry.as_ref()?)))
             .max_by(|a, b| a.1.ts.cmp(&b.1.ts));
-        let Some(newest) = newest(best, shown.map(|(_, entry)| entry)) else {
+        let Some(newest) = newest_entry(best, newest_read.map(|(_, entry)| entry)) else {
             return;
         };
-        judged.lost_later_writes += lost_later(acknowledged, &newest);
-        let holder = shown.filter(|(_, entry)| entry.ts == newest.ts);
-        let is_compared = with_ties || !is_tie(key);
+        report.lost_later_writes += count_lost_later_writes(acknowledged, &newest);
+        let holder = newest_read.filter(|(_, entry)| entry.ts == newest.ts);
+        let is_compared = with_ties || !is_tie_key(key);
         for (node, op, entry) in &finals {
-            let has = entry.as_ref();
-            let behind = has.is_none_or(|entry| entry.ts < newest.ts);
+            let current = entry.as_ref();
+            let behind = current.is_none_or(|entry| entry.ts < newest.ts);
             let anomaly = match (holder, best) {
-                (None, Some(best)) => lost(op, node, key, has, best),
-                (Some((other, entry)), _) if behind || is_compared && !same(has, entry) => {
-                    diverged(op, key, has, other, entry)
+                (None, Some(best)) => lost_write_anomaly(op, node, key, current, best),
+                (Some((other, entry)), _)
+                    if behind || is_compared && !is_same_entry(current, entry) =>
+                {
+                    divergence_anomaly(op, key, current, other, entry)
                 }
                 _ => continue,
             };
-            judged.findings.note(anomaly);
+            report.anomalies.push(anomaly);
             return;
         }
     }
 }
 
-/// What the last final reads show.
+/// The result of checking the final reads.
 #[derive(Default)]
-struct Judged<'a> {
-    findings: Findings,
-    /// Nodes that did not answer all final requests.
+struct ConvergenceReport<'a> {
+    anomalies: AnomalyCollector,
+    /// Nodes that did not respond to all final requests.
     undecided: BTreeSet<&'a str>,
     lost_later_writes: u64,
 }
@@ -152,8 +157,8 @@ impl Monitor for ConvergenceCheck {
             "write" if op.is_ok() => self.on_write(op),
             "kv_merge" => self.on_merge(op),
             "kv_read" if op.invocation.is_final => {
-                self.last
-                    .entry(key_of(&op.invocation).to_owned())
+                self.final_reads
+                    .entry(op_key(&op.invocation).to_owned())
                     .or_default()
                     .insert(op.invocation.node.clone(), op.clone());
             }
@@ -162,97 +167,99 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn has_converged(&self) -> bool {
-        let judged = self.judge(true);
-        judged.findings.is_empty() && judged.undecided.is_empty()
+        let report = self.check(true);
+        report.anomalies.is_empty() && report.undecided.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {
         let keys = self.acknowledged.len();
-        let judged = self.judge(false);
-        let lost_later_writes = judged.lost_later_writes;
-        let result = if judged.findings.is_empty() && !judged.undecided.is_empty() {
-            let nodes: Vec<&str> = judged.undecided.into_iter().collect();
-            let what = format!(
+        let report = self.check(false);
+        let lost_later_writes = report.lost_later_writes;
+        let result = if report.anomalies.is_empty() && !report.undecided.is_empty() {
+            let nodes: Vec<&str> = report.undecided.into_iter().collect();
+            let summary = format!(
                 "Could not check convergence: {} did not respond to all final requests.",
                 nodes.join(", ")
             );
-            CheckResult::unknown(self.name(), what)
+            CheckResult::unknown(self.name(), summary)
         } else {
-            let otherwise =
+            let pass_summary =
                 format!("All nodes converged on the newest entry of every key ({keys} in total).");
-            judged.findings.into_result(self.name(), &otherwise)
+            report.anomalies.into_result(self.name(), &pass_summary)
         };
         result
-            .if_tested(keys as u64, "nothing was written")
-            .with_figure("keys", keys)
-            .with_figure("acknowledged_writes", self.writes)
-            .with_figure("lost_later_writes", lost_later_writes)
+            .require_coverage(keys as u64, "nothing was written")
+            .with_stat("keys", keys)
+            .with_stat("acknowledged_writes", self.writes)
+            .with_stat("lost_later_writes", lost_later_writes)
     }
 }
 
-/// Whether a final read says what the node has: an entry, or that there is none.
-fn counts(op: &Operation) -> bool {
+/// Returns `true` if a read revealed the node's state: it returned an entry or error 20 (key does
+/// not exist).
+fn is_conclusive(op: &Operation) -> bool {
     let code = op.completion.error.as_ref().and_then(|error| error.code);
     op.is_ok() || code == Some(20)
 }
 
-fn newest(best: Option<&Acknowledged>, shown: Option<&Entry>) -> Option<Entry> {
-    let entries = best.map(|best| &best.entry).into_iter().chain(shown);
+fn newest_entry(best: Option<&AckedEntry>, newest_read: Option<&Entry>) -> Option<Entry> {
+    let entries = best.map(|best| &best.entry).into_iter().chain(newest_read);
     entries.max_by(|a, b| a.ts.cmp(&b.ts)).cloned()
 }
 
-fn same(has: Option<&Entry>, other: &Entry) -> bool {
-    has.is_some_and(|entry| entry.same(other))
+fn is_same_entry(current: Option<&Entry>, other: &Entry) -> bool {
+    current.is_some_and(|entry| entry.is_same_write(other))
 }
 
-/// How many acknowledged writes lost although they began after the winner was complete.
-fn lost_later(acknowledged: &[Acknowledged], winner: &Entry) -> u64 {
+/// Counts the acknowledged writes that lost to `winner` although they were invoked after it had
+/// completed.
+fn count_lost_later_writes(acknowledged: &[AckedEntry], winner: &Entry) -> u64 {
     let won = acknowledged
         .iter()
-        .filter(|a| a.is_write && a.entry.same(winner));
-    let Some(end) = won.map(|a| a.end).min() else {
+        .filter(|a| a.is_write && a.entry.is_same_write(winner));
+    let Some(end) = won.map(|a| a.complete_index).min() else {
         return 0;
     };
     let later = acknowledged
         .iter()
-        .filter(|a| a.is_write && a.begin > end && a.entry.ts < winner.ts);
+        .filter(|a| a.is_write && a.invoke_index > end && a.entry.ts < winner.ts);
     later.count() as u64
 }
 
-fn describe(key: &str, has: Option<&Entry>) -> String {
-    has.map_or_else(
+fn describe(key: &str, current: Option<&Entry>) -> String {
+    current.map_or_else(
         || format!("no entry for {key:?}"),
         |entry| format!("{key:?} = {entry}"),
     )
 }
 
-fn lost(
+fn lost_write_anomaly(
     op: &Operation,
     node: &str,
     key: &str,
-    has: Option<&Entry>,
-    best: &Acknowledged,
+    current: Option<&Entry>,
+    best: &AckedEntry,
 ) -> Anomaly {
-    let what = format!(
+    let summary = format!(
         "Lost write on key {key:?}: no final read returned {}, the newest acknowledged entry (op \
          {}). {node} has {}. The entry with the highest timestamp must win on every node.",
         best.entry,
-        best.begin + 1,
-        describe(key, has),
+        best.invoke_index + 1,
+        describe(key, current),
     );
-    let mut anomaly = Anomaly::new("lost-write", what).with_op(op);
-    anomaly.ops.push(best.begin);
+    let mut anomaly = Anomaly::new("lost-write", summary).with_op(op);
+    anomaly.ops.push(best.invoke_index);
     anomaly
 }
 
-fn diverged(
+fn divergence_anomaly(
     op: &Operation,
     key: &str,
-    has: Option<&Entry>,
+    current: Option<&Entry>,
     other: &Operation,
     entry: &Entry,
 ) -> Anomaly {
-    let tied = has.is_some_and(|has| has.ts == entry.ts);
+    let tied = current.is_some_and(|current| current.ts == entry.ts);
     let hint = if tied {
         "Break timestamp ties with a rule that is the same on every node, such as keeping the \
          greater value."
@@ -260,12 +267,12 @@ fn diverged(
         "When merging, keep the entry with the higher timestamp. If nodes replicate to each other, \
          they must resend entries that may have been lost."
     };
-    let what = format!(
+    let summary = format!(
         "Replicas diverged: in the final reads, {} has {}, but {} has {}. {hint}",
         op.invocation.node,
-        describe(key, has),
+        describe(key, current),
         other.invocation.node,
         describe(key, Some(entry)),
     );
-    Anomaly::new("diverged", what).with_op(op).with_op(other)
+    Anomaly::new("diverged", summary).with_op(op).with_op(other)
 }

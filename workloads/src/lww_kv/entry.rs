@@ -1,4 +1,4 @@
-//! Entries: a value with the timestamp of its write, as nodes tell them.
+//! Entries of the store: values with the timestamps of their writes, as nodes report them.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -6,20 +6,20 @@ use std::fmt;
 use protocol::{Body, number};
 use serde_json::{Number, Value};
 
-/// A timestamp, compared by value: seconds, milliseconds and logical clocks are all right.
+/// A timestamp that is compared by numeric value. Nodes may use any unit, or a logical clock.
 #[derive(Debug, Clone)]
 pub(super) struct Timestamp(pub(super) Number);
 
 impl Timestamp {
-    /// Reads a timestamp; only numbers are.
-    pub(super) fn of(value: Option<&Value>) -> Option<Self> {
+    /// Returns the timestamp in `value`, or `None` if it is missing or not a number.
+    pub(super) fn from_json(value: Option<&Value>) -> Option<Self> {
         value?.as_number().cloned().map(Self)
     }
 }
 
 impl Ord for Timestamp {
     fn cmp(&self, other: &Self) -> Ordering {
-        // The same entry is met again and again, mostly written alike.
+        // Fast path: the same entry is compared many times, and is usually in the same notation.
         if self.0 == other.0 {
             return Ordering::Equal;
         }
@@ -47,17 +47,17 @@ impl fmt::Display for Timestamp {
     }
 }
 
-/// A value with its timestamp, and whatever else a node keeps beside them.
+/// A value with its timestamp and any extra fields that a node stores with it.
 #[derive(Debug, Clone)]
 pub(super) struct Entry {
-    /// The fields as they appear in messages: `value`, `ts`, perhaps more.
+    /// The fields as they appear in messages: `value`, `ts` and any others.
     pub(super) fields: Body,
-    /// The field `ts`.
+    /// The parsed `ts` field.
     pub(super) ts: Timestamp,
 }
 
 impl Entry {
-    /// An entry made by a client.
+    /// Creates an entry with only a value and a timestamp.
     pub(super) fn new(value: &str, ts: u64) -> Self {
         let mut fields = Body::new();
         fields.insert("value".to_owned(), value.into());
@@ -68,22 +68,22 @@ impl Entry {
         }
     }
 
-    /// Reads an entry; `None` without a numeric `ts`.
-    pub(super) fn of(fields: &Body) -> Option<Self> {
+    /// Creates an entry from message fields. Returns `None` if `ts` is missing or not a number.
+    pub(super) fn from_fields(fields: &Body) -> Option<Self> {
         Some(Self {
-            ts: Timestamp::of(fields.get("ts"))?,
+            ts: Timestamp::from_json(fields.get("ts"))?,
             fields: fields.clone(),
         })
     }
 
-    /// The field `value`.
+    /// Returns the `value` field, or null if it is missing.
     pub(super) fn value(&self) -> &Value {
         self.fields.get("value").unwrap_or(&Value::Null)
     }
 
-    /// Whether another entry has the same value and timestamp.
-    pub(super) fn same(&self, other: &Self) -> bool {
-        self.ts == other.ts && number::same(self.value(), other.value())
+    /// Returns `true` if `other` has the same value and timestamp. Extra fields are ignored.
+    pub(super) fn is_same_write(&self, other: &Self) -> bool {
+        self.ts == other.ts && number::json_eq(self.value(), other.value())
     }
 }
 

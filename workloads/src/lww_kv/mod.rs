@@ -1,4 +1,4 @@
-//! `lww-kv`: a key-value store in which the write with the greatest timestamp wins.
+//! The `lww-kv` workload: a last-write-wins key-value store, in which the greatest timestamp wins.
 
 mod clients;
 mod convergence;
@@ -11,26 +11,28 @@ mod register;
 mod ties;
 mod updated;
 
-use crate::generator::NewGenerator;
-use crate::monitor::NewMonitor;
+use crate::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
 use crate::options::Fault;
 
-/// Its monitors, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[
+/// The monitors of this workload, keyed by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("lww-kv/register", |setup| {
         let has_skew = setup.options.nemesis.contains(&Fault::Skew);
         Box::new(register::RegisterCheck::new(has_skew))
     }),
     ("lww-kv/updated", |setup| {
-        let judges_ties = setup.options.has_check(ties::NAME);
-        Box::new(updated::UpdatedCheck::new(judges_ties))
+        let checks_ties = setup.options.is_check_enabled(ties::NAME);
+        Box::new(updated::UpdatedCheck::new(checks_ties))
     }),
     ("lww-kv/ties", |setup| {
         Box::new(ties::TiesCheck::new(setup.node_ids.len()))
     }),
     ("lww-kv/convergence", |setup| {
-        Box::new(convergence::ConvergenceCheck::new(setup.nodes_read()))
+        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
     }),
 ];
 
-pub(crate) const CLIENTS: NewGenerator = |setup| Box::new(clients::Clients::new(setup));
+/// Creates the operation generator of this workload.
+pub(crate) const GENERATOR: GeneratorFactory =
+    |setup| Box::new(clients::LwwKvGenerator::new(setup));

@@ -11,7 +11,7 @@ use checker::run::{Anomaly, Operation};
 use serde_json::Value;
 
 use super::entry::Timestamp;
-use super::ledger::{answered, key_of, merged};
+use super::ledger::{merge_entries, op_key, response_entry};
 use crate::Event;
 
 /// Time after which every clock is ahead of every earlier reading of any clock.
@@ -29,37 +29,38 @@ struct Write {
     start_ns: u64,
     end_ns: u64,
     /// Index of the write with the greatest timestamp, among this one and the earlier ones.
-    leader: usize,
+    max_ts_index: usize,
 }
 
-/// The acknowledged writes of a run.
+/// Checks that later writes win, based on the acknowledged writes of a run.
 #[derive(Debug, Default)]
-pub(super) struct Overwrites {
+pub(super) struct OverwriteChecker {
     /// By key, in the order of completion.
     writes: BTreeMap<String, Vec<Write>>,
     /// Node, key and value of every entry that a client offered in a merge.
     offered: BTreeSet<(String, String, String)>,
     /// Whether nodes have exchanged messages, which may bring an overwritten value back.
-    nodes_talk: bool,
+    has_peer_messages: bool,
 }
 
-impl Overwrites {
-    /// Records an event, and returns the violation that it shows.
+impl OverwriteChecker {
+    /// Records an event and returns the anomaly that it reveals, if any.
     pub(super) fn on_event(&mut self, event: &Event) -> Option<Anomaly> {
         match event {
             Event::Invoke(op) if op.f == "kv_merge" => {
-                let offers = merged(op).map(|(key, entry)| offer(&op.node, key, entry.value()));
+                let offers =
+                    merge_entries(op).map(|(key, entry)| offer_id(&op.node, key, entry.value()));
                 self.offered.extend(offers);
             }
             Event::Complete(op) => return self.on_complete(op),
-            Event::Message(message) => self.nodes_talk |= message.between_nodes,
+            Event::Message(message) => self.has_peer_messages |= message.is_internal,
             _ => {}
         }
         None
     }
 
     fn on_complete(&mut self, op: &Operation) -> Option<Anomaly> {
-        let entry = answered(op).filter(|_| op.is_ok())?;
+        let entry = response_entry(op).filter(|_| op.is_ok())?;
         match op.invocation.f.as_str() {
             "write" => self.check_write(op, entry.ts),
             "kv_read" => self.check_read(op, entry.value(), &entry.ts),
@@ -67,12 +68,13 @@ impl Overwrites {
         }
     }
 
-    /// Compares a write with the last one at its node, and with all that are old enough.
+    /// Compares a write with the previous write on its node, and with all writes that completed
+    /// more than the clock tolerance before it.
     fn check_write(&mut self, op: &Operation, ts: Timestamp) -> Option<Anomaly> {
-        let key = key_of(&op.invocation);
+        let key = op_key(&op.invocation);
         let writes = self.writes.entry(key.to_owned()).or_default();
-        let leader = writes.last().map(|last| last.leader);
-        let leader = leader.filter(|leader| writes[*leader].ts > ts);
+        let max_ts_index = writes.last().map(|last| last.max_ts_index);
+        let max_ts_index = max_ts_index.filter(|leader| writes[*leader].ts > ts);
         let write = Write {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
@@ -80,14 +82,14 @@ impl Overwrites {
             ts,
             start_ns: op.invocation.time_ns,
             end_ns: op.completion.time_ns,
-            leader: leader.unwrap_or(writes.len()),
+            max_ts_index: max_ts_index.unwrap_or(writes.len()),
         };
         let older_by = |gap_ns: u64| {
             &writes[..writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns)]
         };
         let local = older_by(0).iter().rfind(|other| other.node == write.node);
         let old = older_by(CLOCK_TOLERANCE_NS).last();
-        let old = old.map(|last| &writes[last.leader]);
+        let old = old.map(|last| &writes[last.max_ts_index]);
         let winner = local
             .filter(|local| local.ts > write.ts)
             .or(old.filter(|old| old.ts >= write.ts));
@@ -95,9 +97,9 @@ impl Overwrites {
             let summary = format!(
                 "Later write lost on key {key:?}: {}. The later write should have a higher \
                  timestamp because no clock was skewed. Stamp each write with the current time.",
-                describe(earlier, &write),
+                describe_writes(earlier, &write),
             );
-            lost_overwrite(summary, op, [earlier.op])
+            lost_overwrite_anomaly(summary, op, [earlier.op])
         });
         writes.push(write);
         anomaly
@@ -105,8 +107,8 @@ impl Overwrites {
 
     /// Finds a read of a value that its node has since overwritten with the same timestamp.
     fn check_read(&self, op: &Operation, value: &Value, ts: &Timestamp) -> Option<Anomaly> {
-        let (node, key) = (&op.invocation.node, key_of(&op.invocation));
-        if self.nodes_talk || self.offered.contains(&offer(node, key, value)) {
+        let (node, key) = (&op.invocation.node, op_key(&op.invocation));
+        if self.has_peer_messages || self.offered.contains(&offer_id(node, key, value)) {
             return None;
         }
         let writes = self.writes.get(key)?.iter().rev();
@@ -118,30 +120,38 @@ impl Overwrites {
             let summary = format!(
                 "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}. \
                  Overwrite the stored value on every write, or use a higher-resolution clock.",
-                describe(earlier, later),
+                describe_writes(earlier, later),
                 later.value,
             );
-            lost_overwrite(summary, op, [earlier.op, later.op])
+            lost_overwrite_anomaly(summary, op, [earlier.op, later.op])
         })
     }
 }
 
-fn offer(node: &str, key: &str, value: &Value) -> (String, String, String) {
+fn offer_id(node: &str, key: &str, value: &Value) -> (String, String, String) {
     (node.to_owned(), key.to_owned(), value.to_string())
 }
 
-fn describe(earlier: &Write, later: &Write) -> String {
-    let one = |write: &Write| {
+fn describe_writes(earlier: &Write, later: &Write) -> String {
+    let describe_write = |write: &Write| {
         let Write {
             node, value, ts, ..
         } = write;
         format!("{node} wrote {value} with ts {ts} (op {})", write.op + 1)
     };
     let gap_ms = (later.start_ns - earlier.end_ns) / 1_000_000;
-    format!("{}, and {gap_ms} ms later {}", one(earlier), one(later))
+    format!(
+        "{}, and {gap_ms} ms later {}",
+        describe_write(earlier),
+        describe_write(later)
+    )
 }
 
-fn lost_overwrite<const N: usize>(summary: String, op: &Operation, writes: [u64; N]) -> Anomaly {
+fn lost_overwrite_anomaly<const N: usize>(
+    summary: String,
+    op: &Operation,
+    writes: [u64; N],
+) -> Anomaly {
     let mut anomaly = Anomaly::new("lost-overwrite", summary).with_op(op);
     anomaly.ops.extend(writes);
     anomaly

@@ -1,57 +1,58 @@
-//! What clients have learnt from answers: entries to carry to other nodes.
+//! Entries that clients have seen in responses and can merge into other nodes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protocol::Body;
 
 use super::entry::Entry;
-use crate::random::Stream;
+use crate::random::RandomStream;
 
 /// Maximum number of entries that are remembered for merges.
 const CAPACITY: usize = 256;
-/// Number of the last entries that count as new.
-const RECENT: usize = 16;
+/// The number of most recent entries that sampling favors.
+const RECENT_COUNT: usize = 16;
 
-/// An entry and where it was seen.
+/// An entry and the index of the node that returned it.
 #[derive(Debug, Clone)]
-pub(super) struct Seen {
+pub(super) struct ObservedEntry {
     pub(super) key: String,
     pub(super) entry: Entry,
     pub(super) node: usize,
 }
 
 /// Extra fields that are the same in this many reads do not identify the writer of an entry.
-const CONSTANT_AFTER: usize = 30;
+const MIN_READS_FOR_CONSTANT_EXTRAS: usize = 30;
 
-/// The entries seen so far.
+/// The entries that clients have observed in responses.
 #[derive(Debug, Default)]
-pub(super) struct Pool {
-    seen: VecDeque<Seen>,
+pub(super) struct EntryPool {
+    seen: VecDeque<ObservedEntry>,
     /// By key: the newest entries, several if they are tied.
     newest: BTreeMap<String, Vec<Entry>>,
-    /// By node: the fields that it tells beside `value` and `ts`.
+    /// The fields that each node returns in addition to `value` and `ts`.
     extras: BTreeMap<usize, Body>,
     /// The number of reads that have returned such fields, and whether they ever differed.
     reads: usize,
     have_extras_varied: bool,
 }
 
-impl Pool {
-    /// A node has shown an entry.
-    pub(super) fn learn(&mut self, node: usize, key: &str, entry: &Entry) {
+impl EntryPool {
+    /// Records that `node` returned `entry` for `key`.
+    pub(super) fn record(&mut self, node: usize, key: &str, entry: &Entry) {
         let newest = self.newest.entry(key.to_owned()).or_default();
         if newest.first().is_some_and(|best| best.ts < entry.ts) {
             newest.clear();
         }
         let equal = newest.first().is_none_or(|best| best.ts == entry.ts);
-        if equal && !newest.iter().any(|known| known.same(entry)) {
+        if equal && !newest.iter().any(|known| known.is_same_write(entry)) {
             newest.push(entry.clone());
         }
-        let known = |s: &Seen| s.node == node && s.key == key && s.entry.same(entry);
+        let known =
+            |s: &ObservedEntry| s.node == node && s.key == key && s.entry.is_same_write(entry);
         if self.seen.iter().any(known) {
             return;
         }
-        let seen = Seen {
+        let seen = ObservedEntry {
             key: key.to_owned(),
             entry: entry.clone(),
             node,
@@ -62,8 +63,8 @@ impl Pool {
         self.seen.push_back(seen);
     }
 
-    /// A node has answered a read: it tells these fields.
-    pub(super) fn learn_fields(&mut self, node: usize, fields: &Body) {
+    /// Records the fields other than `value` and `ts` in a read response from `node`.
+    pub(super) fn record_extra_fields(&mut self, node: usize, fields: &Body) {
         let mut extras = fields.clone();
         extras.remove("value");
         extras.remove("ts");
@@ -72,29 +73,38 @@ impl Pool {
         self.extras.insert(node, extras);
     }
 
-    /// The newest entries of a key: more than one if they have the same timestamp.
+    /// Returns the newest entries of `key`. There is more than one if their timestamps are tied.
     pub(super) fn newest(&self, key: &str) -> &[Entry] {
         self.newest.get(key).map_or(&[], Vec::as_slice)
     }
 
-    /// Draws an entry to carry to a node: from other nodes, or only from the node itself.
-    pub(super) fn draw(&self, to: usize, from_others: bool, random: &mut Stream) -> Option<&Seen> {
-        let fits = |s: &&Seen| (s.node != to) == from_others;
-        let mut candidates: Vec<&Seen> = self.seen.iter().filter(fits).collect();
-        if random.chance(1, 2) && candidates.len() > RECENT {
-            candidates.drain(..candidates.len() - RECENT);
+    /// Samples an entry to merge into node `to`. The entry comes from another node if `from_others`
+    /// is set, and from `to` itself otherwise.
+    pub(super) fn sample(
+        &self,
+        to: usize,
+        from_others: bool,
+        random: &mut RandomStream,
+    ) -> Option<&ObservedEntry> {
+        let is_candidate = |s: &&ObservedEntry| (s.node != to) == from_others;
+        let mut candidates: Vec<&ObservedEntry> = self.seen.iter().filter(is_candidate).collect();
+        if random.random_ratio(1, 2) && candidates.len() > RECENT_COUNT {
+            candidates.drain(..candidates.len() - RECENT_COUNT);
         }
-        random.pick(&candidates).copied()
+        random.choose(&candidates).copied()
     }
 
-    /// Fields for two entries that shall differ as if two nodes had written them. `None` while it
-    /// is unknown what nodes tell, or if one node would have to be both.
-    pub(super) fn two_origins(&self, nodes: usize) -> Option<[Body; 2]> {
+    /// Returns the extra fields for two entries that should appear to come from different nodes.
+    ///
+    /// Returns `None` if too few nodes have responded, or if the fields vary but do not identify a
+    /// node.
+    pub(super) fn extra_fields_for_two_writers(&self, nodes: usize) -> Option<[Body; 2]> {
         if self.extras.len() < nodes.min(2) {
             return None;
         }
         let all: Vec<&Body> = self.extras.values().collect();
-        let is_constant = nodes > 1 && self.reads >= CONSTANT_AFTER && !self.have_extras_varied;
+        let is_constant =
+            nodes > 1 && self.reads >= MIN_READS_FOR_CONSTANT_EXTRAS && !self.have_extras_varied;
         if is_constant || all.iter().all(|extras| extras.is_empty()) {
             let extras = *all.first()?;
             return Some([extras.clone(), extras.clone()]);

@@ -1,28 +1,28 @@
-//! The check `register`: every read can be explained, no key moves backwards on a node, and later
-//! writes win.
+//! The `register` check: every read returns a written value, no node returns an older entry than it
+//! already had, and later writes win.
 
-use checker::run::lww_register::Misread;
-use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use checker::run::lww_register::LwwReadError;
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Invocation, Operation};
 use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
-use super::ledger::{Floor, Ledger, answered, key_of};
-use super::overwrites::Overwrites;
+use super::ledger::{LowerBound, WriteTracker, op_key, response_entry};
+use super::overwrites::OverwriteChecker;
 use crate::Event;
 use crate::monitor::Monitor;
-use crate::words::counted;
+use crate::words::pluralize;
 
-/// Codes that say nothing about the key: the node does not serve the request at all.
-const REFUSALS: &[i64] = &[0, 11];
+/// Error codes that say nothing about the key: timeout (0) and temporarily unavailable (11).
+const UNAVAILABLE_CODES: &[i64] = &[0, 11];
 const KEY_DOES_NOT_EXIST: i64 = 20;
 
-/// See the module.
+/// The monitor for the `register` check.
 #[derive(Debug, Default)]
 pub(super) struct RegisterCheck {
-    ledger: Ledger,
-    /// `None` if clocks are skewed: a later write may then lose.
-    overwrites: Option<Overwrites>,
-    findings: Findings,
+    tracker: WriteTracker,
+    /// `None` if clocks are skewed, because a later write may then lose.
+    overwrites: Option<OverwriteChecker>,
+    anomalies: AnomalyCollector,
     reads: u64,
 }
 
@@ -38,187 +38,192 @@ impl Monitor for RegisterCheck {
             _ => {}
         }
         let overwrites = self.overwrites.as_mut();
-        self.findings
+        self.anomalies
             .extend(overwrites.and_then(|rule| rule.on_event(event)));
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        self.ledger.on_invoke(op);
+        self.tracker.on_invoke(op);
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let (floors, acknowledged) = self.ledger.on_complete(op);
-        if let Err(shown) = acknowledged {
-            self.findings.note(contradicted(op, &shown));
+        let (bounds, acknowledged) = self.tracker.on_complete(op);
+        if let Err(observed) = acknowledged {
+            self.anomalies.push(ack_timestamp_anomaly(op, &observed));
         }
         if op.invocation.f != "kv_read" {
             return;
         }
-        let floor = floors.get(key_of(&op.invocation));
-        let found = if op.is_ok() {
+        let bound = bounds.get(op_key(&op.invocation));
+        let anomaly = if op.is_ok() {
             self.reads += 1;
-            self.judge_answer(op, floor)
+            self.check_ok_read(op, bound)
         } else {
-            self.judge_error(op, floor)
+            self.check_failed_read(op, bound)
         };
-        self.findings.extend(found);
+        self.anomalies.extend(anomaly);
     }
 
     fn is_violated(&self) -> bool {
-        !self.findings.is_empty()
+        !self.anomalies.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let otherwise = format!(
+        let pass_summary = format!(
             "Every read returned a written value with its timestamp, and none was stale ({} \
              checked).",
-            counted(self.reads, "read")
+            pluralize(self.reads, "read")
         );
-        let findings = std::mem::take(&mut self.findings);
-        findings
-            .into_result(self.name(), &otherwise)
-            .if_tested(self.reads, "no kv_read returned a value")
-            .with_figure("reads", self.reads)
+        let anomalies = std::mem::take(&mut self.anomalies);
+        anomalies
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(self.reads, "no kv_read returned a value")
+            .with_stat("reads", self.reads)
     }
 }
 
 impl RegisterCheck {
     pub(super) fn new(has_skew: bool) -> Self {
         Self {
-            overwrites: (!has_skew).then(Overwrites::default),
+            overwrites: (!has_skew).then(OverwriteChecker::default),
             ..Self::default()
         }
     }
 
-    fn judge_answer(&mut self, op: &Operation, floor: Option<&Floor>) -> Option<Anomaly> {
-        let key = key_of(&op.invocation);
-        let answer = answered(op);
-        let written = !self.ledger.register(key).is_untouched();
-        let Some(entry) = answer.filter(|entry| written && !entry.value().is_null()) else {
-            return Some(not_missing(op));
+    fn check_ok_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
+        let key = op_key(&op.invocation);
+        let response = response_entry(op);
+        let written = !self.tracker.register_mut(key).is_unwritten();
+        let Some(entry) = response.filter(|entry| written && !entry.value().is_null()) else {
+            return Some(unexpected_value_anomaly(op));
         };
-        if let Err(misread) = self.ledger.explain(key, &entry) {
-            return Some(unexplained(op, &entry, &misread));
+        if let Err(misread) = self.tracker.check_read(key, &entry) {
+            return Some(invalid_read_anomaly(op, &entry, &misread));
         }
-        self.ledger.raise(op, key, &entry);
-        let floor = floor.filter(|floor| entry.ts < floor.ts)?;
-        let merged = self.ledger.came_by_merge(&op.invocation.node, key, &entry);
-        Some(backwards(op, &entry, floor, merged))
+        self.tracker.raise_lower_bound(op, key, &entry);
+        let bound = bound.filter(|floor| entry.ts < floor.ts)?;
+        let merged = self.tracker.is_from_merge(&op.invocation.node, key, &entry);
+        Some(stale_read_anomaly(op, &entry, bound, merged))
     }
 
-    fn judge_error(&mut self, op: &Operation, floor: Option<&Floor>) -> Option<Anomaly> {
-        let key = key_of(&op.invocation);
+    fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
+        let key = op_key(&op.invocation);
         let code = op.completion.error.as_ref()?.code?;
         if code == KEY_DOES_NOT_EXIST {
-            return floor.map(|floor| vanished(op, floor));
+            return bound.map(|floor| lost_key_anomaly(op, floor));
         }
-        let wrong = !REFUSALS.contains(&code) && self.ledger.register(key).is_untouched();
+        let wrong =
+            !UNAVAILABLE_CODES.contains(&code) && self.tracker.register_mut(key).is_unwritten();
         wrong.then(|| {
-            let what = format!(
+            let summary = format!(
                 "Wrong error on key {key:?}: {} returned error {code} for kv_read, expected error \
                  20 (key does not exist). The key was never written.",
                 op.invocation.node
             );
-            Anomaly::new("missing-key", what).with_op(op)
+            Anomaly::new("missing-key", summary).with_op(op)
         })
     }
 }
 
-fn contradicted(op: &Operation, shown: &Timestamp) -> Anomaly {
-    let ts = answered(op).map(|entry| entry.ts.to_string());
-    let what = format!(
+fn ack_timestamp_anomaly(op: &Operation, observed: &Timestamp) -> Anomaly {
+    let ts = response_entry(op).map(|entry| entry.ts.to_string());
+    let summary = format!(
         "Wrong timestamp: {} acknowledged the write of {} to key {:?} with ts {}, but a read had \
-         already returned that value with ts {shown}. Read the clock once, then store and return \
+         already returned that value with ts {observed}. Read the clock once, then store and return \
          that same timestamp.",
         op.invocation.node,
         op.invocation.value,
-        key_of(&op.invocation),
+        op_key(&op.invocation),
         ts.unwrap_or_default(),
     );
-    Anomaly::new("wrong-timestamp", what).with_op(op)
+    Anomaly::new("wrong-timestamp", summary).with_op(op)
 }
 
-fn not_missing(op: &Operation) -> Anomaly {
+fn unexpected_value_anomaly(op: &Operation) -> Anomaly {
     let value = op.completion.value.get("value").unwrap_or(&Value::Null);
-    let what = format!(
+    let summary = format!(
         "Unexpected value: {} returned {value} for kv_read of key {:?}, expected error 20 (key \
          does not exist). Check that the key is in the store before responding.",
         op.invocation.node,
-        key_of(&op.invocation),
+        op_key(&op.invocation),
     );
-    Anomaly::new("missing-key", what).with_op(op)
+    Anomaly::new("missing-key", summary).with_op(op)
 }
 
-fn unexplained(op: &Operation, entry: &Entry, misread: &Misread<Timestamp>) -> Anomaly {
+fn invalid_read_anomaly(
+    op: &Operation,
+    entry: &Entry,
+    misread: &LwwReadError<Timestamp>,
+) -> Anomaly {
     let node = &op.invocation.node;
-    let key = key_of(&op.invocation);
+    let key = op_key(&op.invocation);
     match misread {
-        Misread::Phantom => {
-            let what = format!(
+        LwwReadError::NeverWritten => {
+            let summary = format!(
                 "Unexpected value on key {key:?}: kv_read on {node} returned {entry}, which was \
                  never written to that key."
             );
-            Anomaly::new("phantom-value", what).with_op(op)
+            Anomaly::new("phantom-value", summary).with_op(op)
         }
-        Misread::WrongTimestamp {
+        LwwReadError::WrongTimestamp {
             expected,
             op: write,
         } => {
             let line = write + 1;
-            let what = format!(
+            let summary = format!(
                 "Wrong timestamp on key {key:?}: kv_read on {node} returned {entry}, but op \
                  {line} wrote that value with ts {expected}. A value must keep its original \
                  timestamp, even when it is merged."
             );
-            let mut anomaly = Anomaly::new("wrong-timestamp", what).with_op(op);
+            let mut anomaly = Anomaly::new("wrong-timestamp", summary).with_op(op);
             anomaly.ops.push(*write);
             anomaly
         }
     }
 }
 
-/// A node answers an entry that is older than one it had.
-fn backwards(op: &Operation, entry: &Entry, floor: &Floor, merged: bool) -> Anomaly {
-    let told = format!(
+/// Reports a read that returned an older entry than its node already had.
+fn stale_read_anomaly(op: &Operation, entry: &Entry, bound: &LowerBound, merged: bool) -> Anomaly {
+    let description = format!(
         "Stale read on key {:?}: kv_read on {} returned {entry}, but op {} ({}) showed that the \
          node already had {} (ts {}).",
-        key_of(&op.invocation),
+        op_key(&op.invocation),
         op.invocation.node,
-        floor.op + 1,
-        floor.f,
-        floor.value,
-        floor.ts,
+        bound.op + 1,
+        bound.f,
+        bound.value,
+        bound.ts,
     );
-    let (kind, why) = if merged {
-        let why = "A merge must keep the entry with the higher timestamp.";
-        ("backwards-merge", why)
+    let (kind, hint) = if merged {
+        let hint = "A merge must keep the entry with the higher timestamp.";
+        ("backwards-merge", hint)
     } else {
-        let why = "Never replace an entry with an older one. A write needs a higher timestamp \
+        let hint = "Never replace an entry with an older one. A write needs a higher timestamp \
                    than the entry it replaces, even if the clock jumps back. To survive a crash, a \
                    node must save its data in its working directory.";
-        ("lost-write", why)
+        ("lost-write", hint)
     };
-    let what = format!("{told} {why}");
-    with_floor(Anomaly::new(kind, what).with_op(op), floor)
+    let summary = format!("{description} {hint}");
+    with_bound_op(Anomaly::new(kind, summary).with_op(op), bound)
 }
 
-/// A node says that a key does not exist although it had it.
-fn vanished(op: &Operation, floor: &Floor) -> Anomaly {
-    let what = format!(
+/// Reports a read that returned error 20 (key does not exist) for a key that its node already had.
+fn lost_key_anomaly(op: &Operation, bound: &LowerBound) -> Anomaly {
+    let summary = format!(
         "Lost write on key {:?}: kv_read on {} returned error 20, but op {} ({}) showed that the \
          node already had {} (ts {}). To survive a crash, a node must save its data in its working \
          directory.",
-        key_of(&op.invocation),
+        op_key(&op.invocation),
         op.invocation.node,
-        floor.op + 1,
-        floor.f,
-        floor.value,
-        floor.ts,
+        bound.op + 1,
+        bound.f,
+        bound.value,
+        bound.ts,
     );
-    with_floor(Anomaly::new("lost-write", what).with_op(op), floor)
+    with_bound_op(Anomaly::new("lost-write", summary).with_op(op), bound)
 }
 
-fn with_floor(mut anomaly: Anomaly, floor: &Floor) -> Anomaly {
-    anomaly.ops.push(floor.op);
+fn with_bound_op(mut anomaly: Anomaly, bound: &LowerBound) -> Anomaly {
+    anomaly.ops.push(bound.op);
     anomaly
 }

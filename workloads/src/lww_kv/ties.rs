@@ -1,39 +1,41 @@
-//! The check `ties`: of two entries with the same timestamp all nodes keep the same one.
+//! The `ties` check: when two entries have the same timestamp, all nodes must keep the same one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Invocation, Operation};
 use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
-use super::keys::is_tie;
-use super::ledger::{answered, key_of, merged};
+use super::keys::is_tie_key;
+use super::ledger::{merge_entries, op_key, response_entry};
 use crate::monitor::Monitor;
-use crate::words::counted;
+use crate::words::pluralize;
 
-/// The check's name.
+/// The name of the check.
 pub(super) const NAME: &str = "ties";
 
-/// See the module. It looks at the keys that clients write only by merging entries with equal
-/// timestamps. A read counts if its node had acknowledged both entries before, or if it is the
-/// node's last word in the final phase.
+/// The monitor for the `ties` check.
+///
+/// Only considers the keys that clients write by merging entries with equal timestamps. A read is
+/// checked if its node had already acknowledged both entries, or if it is the node's last final
+/// read of the key.
 #[derive(Debug, Default)]
 pub(super) struct TiesCheck {
-    /// How many nodes there are to disagree.
-    nodes: usize,
-    /// By node and key: the values acknowledged.
-    known: BTreeMap<(String, String), BTreeSet<String>>,
-    /// By process: whether its open read counts.
-    open: BTreeMap<u64, bool>,
-    /// By key: the entry that won, and the read that showed it.
+    /// The number of nodes in the run.
+    node_count: usize,
+    /// The acknowledged values, by node and key.
+    acknowledged: BTreeMap<(String, String), BTreeSet<String>>,
+    /// Whether the pending read of each process should be checked.
+    pending: BTreeMap<u64, bool>,
+    /// The winning entry of each key, and the read that first returned it.
     winners: BTreeMap<String, (Entry, Operation)>,
-    /// By node and key: the last final read.
-    last: BTreeMap<(String, String), Operation>,
-    /// Keys of which two entries were acknowledged somewhere.
+    /// The last final read, by node and key.
+    final_reads: BTreeMap<(String, String), Operation>,
+    /// Keys for which two different entries were acknowledged, on any nodes.
     tied: BTreeSet<String>,
     /// Nodes that did not acknowledge their last merge.
     unmerged: BTreeSet<String>,
-    findings: Findings,
+    anomalies: AnomalyCollector,
 }
 
 impl Monitor for TiesCheck {
@@ -42,24 +44,27 @@ impl Monitor for TiesCheck {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        if op.f == "kv_read" && is_tie(key_of(op)) {
-            let place = (op.node.clone(), key_of(op).to_owned());
-            let counts = self.known.get(&place).is_some_and(|known| known.len() > 1);
-            self.open.insert(op.process, counts);
+        if op.f == "kv_read" && is_tie_key(op_key(op)) {
+            let node_key = (op.node.clone(), op_key(op).to_owned());
+            let should_check = self
+                .acknowledged
+                .get(&node_key)
+                .is_some_and(|known| known.len() > 1);
+            self.pending.insert(op.process, should_check);
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
         match op.invocation.f.as_str() {
             "kv_merge" => self.on_merge(op),
-            "kv_read" if is_tie(key_of(&op.invocation)) => {
-                let counts = self.open.remove(&op.invocation.process) == Some(true);
-                if counts && op.is_ok() {
-                    self.compare(op);
+            "kv_read" if is_tie_key(op_key(&op.invocation)) => {
+                let should_check = self.pending.remove(&op.invocation.process) == Some(true);
+                if should_check && op.is_ok() {
+                    self.check_read(op);
                 }
                 if op.invocation.is_final {
-                    let key = key_of(&op.invocation).to_owned();
-                    self.last
+                    let key = op_key(&op.invocation).to_owned();
+                    self.final_reads
                         .insert((op.invocation.node.clone(), key), op.clone());
                 }
             }
@@ -68,38 +73,39 @@ impl Monitor for TiesCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
-        for ((_, key), op) in std::mem::take(&mut self.last) {
+        for ((_, key), op) in std::mem::take(&mut self.final_reads) {
             let merged = !self.unmerged.contains(&op.invocation.node);
             if op.is_ok() && merged && self.tied.contains(&key) {
-                self.compare(&op);
+                self.check_read(&op);
             }
         }
-        let otherwise = format!(
+        let pass_summary = format!(
             "All nodes broke timestamp ties the same way ({} checked).",
-            counted(self.tied.len(), "key")
+            pluralize(self.tied.len(), "key")
         );
-        let findings = std::mem::take(&mut self.findings);
-        findings
-            .into_result(self.name(), &otherwise)
-            .if_tested(
-                self.tested(),
+        let anomalies = std::mem::take(&mut self.anomalies);
+        anomalies
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(
+                self.tested_count(),
                 "no two entries with the same timestamp were merged",
             )
-            .with_figure("ties", self.tied.len())
+            .with_stat("ties", self.tied.len())
     }
 }
 
 impl TiesCheck {
-    pub(super) fn new(nodes: usize) -> Self {
+    pub(super) fn new(node_count: usize) -> Self {
         Self {
-            nodes,
+            node_count,
             ..Self::default()
         }
     }
 
-    /// The number of keys on which nodes could have disagreed. One node agrees with itself.
-    fn tested(&self) -> u64 {
-        match self.nodes {
+    /// Returns the number of keys on which nodes could have disagreed. A single-node run always
+    /// counts as tested.
+    fn tested_count(&self) -> u64 {
+        match self.node_count {
             0 | 1 => 1,
             _ => self.tied.len() as u64,
         }
@@ -111,38 +117,46 @@ impl TiesCheck {
             self.unmerged.insert(op.invocation.node.clone());
             return;
         }
-        for (key, entry) in merged(&op.invocation) {
-            if !is_tie(key) {
+        for (key, entry) in merge_entries(&op.invocation) {
+            if !is_tie_key(key) {
                 continue;
             }
-            let place = (op.invocation.node.clone(), key.to_owned());
+            let node_key = (op.invocation.node.clone(), key.to_owned());
             let value = entry.value().to_string();
-            let anywhere = |known: &BTreeSet<String>| known.iter().any(|other| *other != value);
-            let of_key = self.known.iter().filter(|((_, k), _)| k == key);
-            if of_key.map(|(_, known)| known).any(anywhere) {
+            let has_other_value =
+                |known: &BTreeSet<String>| known.iter().any(|other| *other != value);
+            let same_key = self.acknowledged.iter().filter(|((_, k), _)| k == key);
+            if same_key.map(|(_, known)| known).any(has_other_value) {
                 self.tied.insert(key.to_owned());
             }
-            self.known.entry(place).or_default().insert(value);
+            self.acknowledged.entry(node_key).or_default().insert(value);
         }
     }
 
-    fn compare(&mut self, op: &Operation) {
-        let key = key_of(&op.invocation);
-        let Some(entry) = answered(op) else { return };
+    fn check_read(&mut self, op: &Operation) {
+        let key = op_key(&op.invocation);
+        let Some(entry) = response_entry(op) else {
+            return;
+        };
         let Some((winner, first)) = self.winners.get(key) else {
             let won = (entry, op.clone());
             self.winners.insert(key.to_owned(), won);
             return;
         };
-        // An entry that is older or was never written is the business of `register`.
+        // The `register` check reports entries that are stale or were never written.
         if entry.ts == winner.ts && entry.value() != winner.value() {
-            self.findings
-                .note(differently(op, &entry, first, winner.value(), &winner.ts));
+            self.anomalies.push(tie_break_anomaly(
+                op,
+                &entry,
+                first,
+                winner.value(),
+                &winner.ts,
+            ));
         }
     }
 }
 
-fn differently(
+fn tie_break_anomaly(
     op: &Operation,
     entry: &Entry,
     first: &Operation,
@@ -150,11 +164,11 @@ fn differently(
     ts: &Timestamp,
 ) -> Anomaly {
     let same = op.invocation.node == first.invocation.node;
-    let what = format!(
+    let summary = format!(
         "Inconsistent tie-break on key {:?}: of two entries with ts {ts}, {} kept {winner} (op \
          {}), but {}{} kept {} (op {}). Break ties based only on the entries' contents, for \
          example by keeping the greater value.",
-        key_of(&op.invocation),
+        op_key(&op.invocation),
         first.invocation.node,
         first.invocation.index + 1,
         if same { "later " } else { "" },
@@ -162,5 +176,5 @@ fn differently(
         entry.value(),
         op.invocation.index + 1,
     );
-    Anomaly::new("diverged", what).with_op(first).with_op(op)
+    Anomaly::new("diverged", summary).with_op(first).with_op(op)
 }

@@ -1,29 +1,31 @@
-//! The check `updated`: a merge counts exactly the entries that changed something.
+//! The `updated` check: a merge must count exactly the entries that changed the store.
 
-use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Invocation, Operation};
 use protocol::number;
 use serde_json::Value;
 
 use super::entry::Entry;
-use super::ledger::{Floor, Ledger, merged};
+use super::ledger::{LowerBound, WriteTracker, merge_entries};
 use crate::monitor::Monitor;
-use crate::words::counted;
+use crate::words::pluralize;
 
-/// See the module. An entry is certainly old if the node has shown something at least as new, and
-/// certainly new if it is newer than all that anybody ever tried to write; between these the count
-/// may go either way, because nodes may replicate in between.
+/// The monitor for the `updated` check.
 ///
-/// Whether an entry with the timestamp of the stored one changes something is a matter of ties: a
-/// node may take it over by a rule of its own.
+/// An entry is definitely old if the node is known to have a newer one. It is definitely new if it
+/// is newer than every attempted write. Any other entry may or may not be counted, because nodes
+/// can replicate in the background.
+///
+/// An entry with the same timestamp as the stored one can only count as old if ties are checked,
+/// because a node may break ties by its own rule.
 #[derive(Debug, Default)]
 pub(super) struct UpdatedCheck {
-    judges_ties: bool,
-    ledger: Ledger,
-    findings: Findings,
+    checks_ties: bool,
+    tracker: WriteTracker,
+    anomalies: AnomalyCollector,
     merges: u64,
-    exact: u64,
-    merged: u64,
-    updated: u64,
+    exact_merges: u64,
+    entries_merged: u64,
+    entries_updated: u64,
 }
 
 impl Monitor for UpdatedCheck {
@@ -32,99 +34,101 @@ impl Monitor for UpdatedCheck {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        self.ledger.on_invoke(op);
+        self.tracker.on_invoke(op);
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let (floors, _) = self.ledger.on_complete(op);
+        let (bounds, _) = self.tracker.on_complete(op);
         if !op.is_ok() {
             return;
         }
         match op.invocation.f.as_str() {
             "kv_read" => {
-                if let Some(entry) = super::ledger::answered(op) {
-                    let key = super::ledger::key_of(&op.invocation);
-                    self.ledger.raise(op, key, &entry);
-                    // A read may be the first to show an unknown timestamp.
-                    _ = self.ledger.explain(key, &entry);
+                if let Some(entry) = super::ledger::response_entry(op) {
+                    let key = super::ledger::op_key(&op.invocation);
+                    self.tracker.raise_lower_bound(op, key, &entry);
+                    // A read can reveal the timestamp of a write that was not acknowledged.
+                    _ = self.tracker.check_read(key, &entry);
                 }
             }
-            "kv_merge" => self.judge(op, &floors),
+            "kv_merge" => self.check_merge(op, &bounds),
             _ => {}
         }
     }
 
     fn is_violated(&self) -> bool {
-        !self.findings.is_empty()
+        !self.anomalies.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let otherwise = format!(
+        let pass_summary = format!(
             "Every merge returned a valid `updated` count ({}, {} checked against an exact value).",
-            counted(self.merges, "merge"),
-            self.exact
+            pluralize(self.merges, "merge"),
+            self.exact_merges
         );
-        let findings = std::mem::take(&mut self.findings);
-        findings
-            .into_result(self.name(), &otherwise)
-            .if_tested(self.merges, "no kv_merge succeeded")
-            .with_figure("merges", self.merges)
-            .with_figure("entries_merged", self.merged)
-            .with_figure("entries_updated", self.updated)
+        let anomalies = std::mem::take(&mut self.anomalies);
+        anomalies
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(self.merges, "no kv_merge succeeded")
+            .with_stat("merges", self.merges)
+            .with_stat("entries_merged", self.entries_merged)
+            .with_stat("entries_updated", self.entries_updated)
     }
 }
 
 impl UpdatedCheck {
-    pub(super) fn new(judges_ties: bool) -> Self {
+    pub(super) fn new(checks_ties: bool) -> Self {
         Self {
-            judges_ties,
+            checks_ties,
             ..Self::default()
         }
     }
 
-    fn judge(&mut self, op: &Operation, floors: &super::ledger::Floors) {
-        let Some(answer) = op.completion.value.get("updated").and_then(number::whole) else {
+    fn check_merge(&mut self, op: &Operation, bounds: &super::ledger::LowerBounds) {
+        let Some(reported) = op.completion.value.get("updated").and_then(number::to_u64) else {
             return;
         };
-        let entries: Vec<(&str, Entry)> = merged(&op.invocation).collect();
+        let entries: Vec<(&str, Entry)> = merge_entries(&op.invocation).collect();
         let (mut old, mut new) = (Vec::new(), Vec::new());
         for (key, entry) in &entries {
-            let register = self.ledger.register(key);
+            let register = self.tracker.register_mut(key);
             if register.is_newest(&entry.ts, op.invocation.index) {
                 new.push(*key);
-            } else if let Some(floor) = floors.get(*key)
-                && (entry.ts < floor.ts
-                    || self.judges_ties && entry.ts == floor.ts && !register.may_be_tied(&entry.ts))
+            } else if let Some(bound) = bounds.get(*key)
+                && (entry.ts < bound.ts
+                    || self.checks_ties
+                        && entry.ts == bound.ts
+                        && !register.may_have_tie(&entry.ts))
             {
-                old.push((*key, floor));
+                old.push((*key, bound));
             }
         }
-        let most = (entries.len() - old.len()) as u64;
-        let least = new.len() as u64;
+        let max = (entries.len() - old.len()) as u64;
+        let min = new.len() as u64;
         self.merges += 1;
-        self.exact += u64::from(least == most);
-        self.merged += entries.len() as u64;
-        self.updated += answer;
-        if !(least..=most).contains(&answer) {
-            let anomaly = miscounted(op, answer, (least, most), &new, &old);
-            self.findings.note(anomaly);
+        self.exact_merges += u64::from(min == max);
+        self.entries_merged += entries.len() as u64;
+        self.entries_updated += reported;
+        if !(min..=max).contains(&reported) {
+            let anomaly = wrong_count_anomaly(op, reported, (min, max), &new, &old);
+            self.anomalies.push(anomaly);
         }
     }
 }
 
-fn miscounted(
+fn wrong_count_anomaly(
     op: &Operation,
-    answer: u64,
-    (least, most): (u64, u64),
+    reported: u64,
+    (min, max): (u64, u64),
     new: &[&str],
-    old: &[(&str, &Floor)],
+    old: &[(&str, &LowerBound)],
 ) -> Anomaly {
-    let expected = if least == most {
-        format!("{least}")
+    let expected = if min == max {
+        format!("{min}")
     } else {
-        format!("{least} to {most}")
+        format!("{min} to {max}")
     };
-    let why = if answer > most {
+    let reason = if reported > max {
         old.first().map(|(key, floor)| {
             format!(
                 "The node already had {key:?} = {} (ts {}, op {}), so that entry changes nothing.",
@@ -137,22 +141,22 @@ fn miscounted(
         new.first()
             .map(|key| format!("The entry for {key:?} is newer than all earlier writes."))
     };
-    let what = format!(
-        "Wrong merge count: {} returned updated {answer} for the merge of {}, expected \
+    let summary = format!(
+        "Wrong merge count: {} returned updated {reported} for the merge of {}, expected \
          {expected}. {} Count an entry only if its key is new or its timestamp is higher than the \
          stored one.",
         op.invocation.node,
-        shortened(&op.invocation.value),
-        why.unwrap_or_default(),
+        truncate_json(&op.invocation.value),
+        reason.unwrap_or_default(),
     );
-    let mut anomaly = Anomaly::new("wrong-updated", what).with_op(op);
-    if answer > most {
+    let mut anomaly = Anomaly::new("wrong-updated", summary).with_op(op);
+    if reported > max {
         anomaly.ops.extend(old.iter().map(|(_, floor)| floor.op));
     }
     anomaly
 }
 
-fn shortened(value: &Value) -> String {
+fn truncate_json(value: &Value) -> String {
     let text = value.to_string();
     match text.char_indices().nth(200) {
         Some((end, _)) => format!("{}...", &text[..end]),

@@ -1,72 +1,87 @@
-//! Maelstrom's rules for histories of sets, counters and registers, with their holes.
+//! Maelstrom's checks for set, counter and register histories, including their blind spots.
 
 use std::collections::BTreeSet;
 
-use checker::recorded::{History, Recorded, Val};
+use checker::recorded::{History, Op, Val};
 use checker::{Budget, EventKind, Guarantee, Settings, Verdict};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::run_checks::MAX_STEPS;
 
-/// Maximum number of possible sums of a counter that are distinguished.
+/// The number of possible counter sums at which enumeration stops.
 const MAX_SUMS: usize = 10_000;
 
-/// The operations that are reads, or those that are not, with their numbers.
-fn ops(history: &History, reads: bool) -> impl DoubleEndedIterator<Item = (u32, &Recorded)> {
+/// Returns the reads (if `reads` is set) or all other operations, with their indices.
+fn filter_ops(history: &History, reads: bool) -> impl DoubleEndedIterator<Item = (u32, &Op)> {
     let all = history.ops().iter().enumerate();
     let all = all.map(|(number, op)| (number as u32, op));
     all.filter(move |(_, op)| (&*history.functions[usize::from(op.function)] == "read") == reads)
 }
 
-fn answered_reads(history: &History) -> impl DoubleEndedIterator<Item = (u32, &Recorded)> {
-    ops(history, true).filter(|(_, op)| op.end == EventKind::Ok)
+fn ok_reads(history: &History) -> impl DoubleEndedIterator<Item = (u32, &Op)> {
+    filter_ops(history, true).filter(|(_, op)| op.outcome == EventKind::Ok)
 }
 
-/// Jepsen's `set-full`: no element is lost and one is stable. An element is stable if the read that
-/// was invoked last has it, and lost if that read lacks it although it was known by then.
-pub(super) fn set_full(history: &History) -> bool {
-    let Some((_, last)) = answered_reads(history).next_back() else {
+/// Returns whether the history passes Jepsen's `set-full` check: no element is lost and at least
+/// one is stable.
+///
+/// An element is stable if the last invoked read contains it. It is lost if that read lacks it
+/// although it was acknowledged or read earlier.
+pub(super) fn passes_set_full(history: &History) -> bool {
+    let Some((_, last)) = ok_reads(history).next_back() else {
         return false;
     };
-    let items = |read: &Recorded| history.values.items(read.answer).unwrap_or_default();
+    let items = |read: &Op| history.values.list_items(read.response).unwrap_or_default();
     let stable: FxHashSet<Val> = items(last).iter().copied().collect();
-    let is_over = |op: &Recorded| op.end == EventKind::Ok && op.ret < last.call;
-    let earlier = answered_reads(history).filter(|(_, read)| is_over(read));
-    let shown: FxHashSet<Val> = earlier.flat_map(|(_, read)| items(read)).copied().collect();
-    let is_known = |add: &Recorded| is_over(add) || shown.contains(&add.argument);
-    let adds = || ops(history, false).map(|(_, add)| add);
+    let precedes_last = |op: &Op| op.outcome == EventKind::Ok && op.ret < last.call;
+    let earlier = ok_reads(history).filter(|(_, read)| precedes_last(read));
+    let observed: FxHashSet<Val> = earlier.flat_map(|(_, read)| items(read)).copied().collect();
+    let is_known = |add: &Op| precedes_last(add) || observed.contains(&add.argument);
+    let adds = || filter_ops(history, false).map(|(_, add)| add);
     adds().any(|add| stable.contains(&add.argument))
         && adds().all(|add| stable.contains(&add.argument) || !is_known(add))
 }
 
-/// The last final read of each node is the sum of the acknowledged adds and of some of the others,
-/// even those that were refused. Without a final read nothing was tested, which never passes here.
-pub(super) fn final_sums(history: &History) -> bool {
-    let (mut sure, mut more) = (0, BTreeSet::from([0]));
-    for (_, add) in ops(history, false) {
+/// Returns whether the last final read of each node equals the sum of all acknowledged adds and
+/// some subset of the other adds, including failed ones.
+///
+/// Returns `false` if there is no final read.
+pub(super) fn has_valid_final_sums(history: &History) -> bool {
+    let (mut acknowledged_sum, mut optional_sums) = (0, BTreeSet::from([0]));
+    for (_, add) in filter_ops(history, false) {
         let delta = add.argument.as_integer().unwrap_or(0);
-        if add.end == EventKind::Ok {
-            sure += delta;
-        } else if more.len() < MAX_SUMS {
-            more = more.iter().flat_map(|sum| [*sum, sum + delta]).collect();
+        if add.outcome == EventKind::Ok {
+            acknowledged_sum += delta;
+        } else if optional_sums.len() < MAX_SUMS {
+            optional_sums = optional_sums
+                .iter()
+                .flat_map(|sum| [*sum, sum + delta])
+                .collect();
         }
     }
-    let finals = answered_reads(history).map(|(number, read)| (history.origin(number), read));
+    let finals = ok_reads(history).map(|(number, read)| (history.origin(number), read));
     let finals = finals.filter(|(origin, _)| origin.is_final);
-    let last: FxHashMap<Val, Val> = finals.map(|(at, read)| (at.node, read.answer)).collect();
-    let is_possible = |sum: &Val| sum.as_integer().is_some_and(|n| more.contains(&(n - sure)));
+    let last: FxHashMap<Val, Val> = finals.map(|(at, read)| (at.node, read.response)).collect();
+    let is_possible = |sum: &Val| {
+        sum.as_integer()
+            .is_some_and(|n| optional_sums.contains(&(n - acknowledged_sum)))
+    };
     !last.is_empty() && last.values().all(is_possible)
 }
 
-/// The guarantee holds once all reads that found nothing are left out.
-pub(super) fn without_null_reads(
+/// Returns whether `guarantee` holds after removing all reads that returned null.
+pub(super) fn passes_without_null_reads(
     guarantee: Guarantee,
     settings: &Settings,
     history: &History,
 ) -> bool {
-    let reads = ops(history, true).filter(|(_, read)| read.answer != Val::NULL);
-    let kept: BTreeSet<u32> = reads.chain(ops(history, false)).map(|op| op.0).collect();
-    let rest = history.only(kept);
-    let judged = Budget::AMPLE.share(MAX_STEPS, |budget| guarantee.judge(settings, &rest, budget));
-    judged.is_ok_and(|judged| judged.into_check("", &rest).verdict == Verdict::Valid)
+    let reads = filter_ops(history, true).filter(|(_, read)| read.response != Val::NULL);
+    let kept: BTreeSet<u32> = reads
+        .chain(filter_ops(history, false))
+        .map(|op| op.0)
+        .collect();
+    let rest = history.subhistory(kept);
+    let report = Budget::DEFAULT
+        .with_step_limit(MAX_STEPS, |budget| guarantee.check(settings, &rest, budget));
+    report.is_ok_and(|report| report.into_check_result("", &rest).verdict == Verdict::Valid)
 }

@@ -1,27 +1,31 @@
-//! The short form of `set-full` against the published one, and the published sums of counters.
+//! Compares the simplified set and counter checks with the definitions in Jepsen and Maelstrom.
 
 use std::collections::BTreeMap;
 
 use checker::EventKind;
-use checker::recorded::{History, Recorded, Val, read_json_lines};
+use checker::recorded::{History, Op, Val, read_json_lines};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::histories::{final_sums, set_full};
+use super::histories::{has_valid_final_sums, passes_set_full};
 
-fn history(lines: &[Value]) -> History {
+fn parse_history(lines: &[Value]) -> History {
     let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
     let (history, error) = read_json_lines(text.as_bytes());
     assert!(error.is_none(), "{error:?}");
     history
 }
 
-/// For each element: when it was known, and the last invoked reads that have it and that lack it.
-fn by_definition(history: &History) -> bool {
-    let is_add = |op: &Recorded| &*history.functions[usize::from(op.function)] == "add";
+/// A reference implementation of `set-full`. For each element, it tracks when the element became
+/// known and the last invoked reads that contain and lack it.
+fn reference_set_full(history: &History) -> bool {
+    let is_add = |op: &Op| &*history.functions[usize::from(op.function)] == "add";
     let mut elements = BTreeMap::<Val, [Option<u32>; 3]>::new();
     let calls = history.ops().iter().map(|op| (op.call, op));
-    let returns = history.ops().iter().filter(|op| op.end == EventKind::Ok);
+    let returns = history
+        .ops()
+        .iter()
+        .filter(|op| op.outcome == EventKind::Ok);
     let events: BTreeMap<_, _> = calls.chain(returns.map(|op| (op.ret, op))).collect();
     for (at, op) in events {
         if is_add(op) {
@@ -29,7 +33,12 @@ fn by_definition(history: &History) -> bool {
             *known = known.or((at == op.ret).then_some(at));
         } else if at == op.ret {
             for (element, [known, present, absent]) in &mut elements {
-                if history.values.items(op.answer).unwrap().contains(element) {
+                if history
+                    .values
+                    .list_items(op.response)
+                    .unwrap()
+                    .contains(element)
+                {
                     (*known, *present) = (known.or(Some(at)), (*present).max(Some(op.call)));
                 } else {
                     *absent = (*absent).max(Some(op.call));
@@ -45,11 +54,11 @@ fn by_definition(history: &History) -> bool {
 
 proptest! {
     #[test]
-    fn the_last_read_decides_set_full(
+    fn set_full_matches_reference(
         steps in prop::collection::vec((0..3usize, any::<bool>(), any::<u8>()), 1..16),
     ) {
         let (mut lines, mut pending, mut adds) = (Vec::new(), [None; 3], 0);
-        // As in runs, a final read is invoked after everything else.
+        // As in a real run, the final read is invoked after all other operations.
         let end = [(0, false, 0), (1, false, 0), (2, false, 0)];
         let last = steps[0].2 | steps[steps.len() - 1].2;
         let count = steps.len();
@@ -73,13 +82,13 @@ proptest! {
         let shown: Vec<u8> = (0..6).filter(|n| last >> n & 1 == 1).collect();
         lines.push(json!({"process": 0, "type": "invoke", "f": "read", "value": null}));
         lines.push(json!({"process": 0, "type": "ok", "f": "read", "value": shown}));
-        let history = history(&lines);
-        prop_assert_eq!(set_full(&history), by_definition(&history));
+        let history = parse_history(&lines);
+        prop_assert_eq!(passes_set_full(&history), reference_set_full(&history));
     }
 }
 
 #[test]
-fn sums_are_those_that_maelstrom_accepts() {
+fn counter_sums_match_maelstrom() {
     let accepts = |sum: &i32| {
         let ops = [
             ("add", "ok", 10),
@@ -93,7 +102,7 @@ fn sums_are_those_that_maelstrom_accepts() {
                 json!({"process": process, "type": kind, "f": f, "value": value, "node": "n0", "final": f == "read"})
             })
         });
-        final_sums(&history(&lines.collect::<Vec<_>>()))
+        has_valid_final_sums(&parse_history(&lines.collect::<Vec<_>>()))
     };
     let accepted: Vec<i32> = (0..20).filter(accepts).collect();
     assert_eq!(accepted, [8, 9, 10, 13, 14, 15]);

@@ -1,4 +1,4 @@
-//! The generator of all workloads whose operations are data.
+//! The generator for all workloads with declarative operations.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -6,350 +6,399 @@ use checker::run::OpError;
 use protocol::{Body, Reply, Request};
 use serde_json::Value;
 
-use super::definition::{AtTheEnd, OpDef, Operations};
-use super::draws::{Draws, Source, shown_as};
-use super::exchange::Meaning;
-use super::functions::Shape;
-use crate::generator::{Answer, ClientView, Generator, Op, Setup, understand};
-use crate::pattern::{Known, Pattern, text_of};
-use crate::random::{Seed, Stream};
+use super::definition::{FinalMode, OpDef, Operations};
+use super::draws::{ValueSampler, ValueSource, canonical_name};
+use super::exchange::ResponseKind;
+use super::functions::ValueShape;
+use crate::generator::{
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, default_interpret_response,
+};
+use crate::pattern::{OwnedBindings, Pattern, to_plain_string};
+use crate::random::{RandomStream, Seed};
 
-/// See the module.
-pub(crate) struct Clients {
+/// Generates client requests from operation definitions and interprets the responses.
+pub(crate) struct TemplateGenerator {
     operations: &'static Operations,
     node_ids: Vec<String>,
     readers: usize,
-    /// `{nodes}` and `{topology}`.
-    given: Known,
-    draws: Draws,
-    slots: Vec<Slot>,
-    /// The keys that were used.
+    /// The values of `{nodes}` and `{topology}`.
+    builtins: OwnedBindings,
+    sampler: ValueSampler,
+    slots: Vec<ClientState>,
+    /// The keys used so far, by their string form.
     keys: BTreeMap<String, Value>,
-    /// Draws outside of a client's turns.
-    spare: Stream,
-    /// How often a drain may still go on: once for each turn of the main phase.
-    left: u64,
+    /// The random stream for final reads and lease expiries, which have no client stream.
+    fallback_random: RandomStream,
+    /// The number of further drain operations allowed. Each call to `next` adds one.
+    drain_budget: u64,
 }
 
-/// An operation by its number, with its variables.
-type Asked = (usize, Known);
+/// The index of an operation definition, and the values of its variables.
+type BoundOp = (usize, OwnedBindings);
 
-/// One client.
+/// The state of one client.
 #[derive(Default)]
-struct Slot {
+struct ClientState {
     name: String,
-    pending: Option<Asked>,
-    /// Whether the pending request is to be sent again, and whether it was.
-    resends: bool,
+    pending: Option<BoundOp>,
+    /// Whether the pending request should be sent again after it succeeds.
+    should_resend: bool,
     has_resent: bool,
-    /// What the operations before the pending one have told.
-    before: Known,
-    /// The last operation that went well: others may follow it.
-    done: Option<Asked>,
-    /// The rest of a final pass, once the final phase has begun.
-    finals: Option<VecDeque<Asked>>,
+    /// The variables inherited from the operations that the pending one follows.
+    inherited: OwnedBindings,
+    /// The last successful operation, which may have a follow-up operation.
+    last_ok: Option<BoundOp>,
+    /// The remaining operations of the current final pass. `None` before the final phase.
+    final_ops: Option<VecDeque<BoundOp>>,
 }
 
-impl Clients {
-    pub(crate) fn new(operations: &'static Operations, setup: &Setup<'_>) -> Self {
+impl TemplateGenerator {
+    pub(crate) fn new(operations: &'static Operations, setup: &RunSetup<'_>) -> Self {
         let clients = setup.options.client_count();
         let nodes = setup
             .node_ids
             .iter()
-            .chain(operations.players.iter().take(clients));
-        let slot = |slot: usize| Slot {
+            .chain(operations.peer_clients.iter().take(clients));
+        let slot = |slot: usize| ClientState {
             name: operations
-                .players
+                .peer_clients
                 .get(slot)
                 .cloned()
                 .unwrap_or(format!("c{}", slot + 1)),
-            ..Slot::default()
+            ..ClientState::default()
         };
         Self {
             operations,
             node_ids: setup.node_ids.to_vec(),
-            readers: setup.readers(),
-            given: Known::from_iter([
+            readers: setup.reader_count(),
+            builtins: OwnedBindings::from_iter([
                 ("nodes", nodes.cloned().collect()),
                 ("topology", setup.topology().into()),
             ]),
-            draws: Draws::new(clients, setup.options.key_count),
+            sampler: ValueSampler::new(clients, setup.options.key_count),
             slots: (0..clients).map(slot).collect(),
             keys: BTreeMap::new(),
-            // Which of several good values is asked for in the end decides nothing.
-            spare: Seed(0).stream("workload-file/final"),
-            left: 0,
+            // The values sampled in the final phase do not affect the verdict, so a fixed seed is
+            // fine.
+            fallback_random: Seed(0).stream("workload-file/final"),
+            drain_budget: 0,
         }
     }
 
-    /// The operations of a client that follow another one, or none.
-    fn following(
+    /// Returns the operations that client `slot` may invoke after operation `after`. With `None`,
+    /// returns those that have no predecessor.
+    fn candidates(
         &self,
         after: Option<usize>,
         slot: usize,
     ) -> impl Iterator<Item = (usize, &OpDef)> {
-        let may = move |op: &OpDef| {
-            op.played_by.is_empty() || op.played_by.contains(&self.slots[slot].name)
+        let is_allowed = move |op: &OpDef| {
+            op.client_names.is_empty() || op.client_names.contains(&self.slots[slot].name)
         };
         let ops = self.operations.ops.iter().enumerate();
-        ops.filter(move |(_, op)| op.after == after && op.share > 0.0 && may(op))
+        ops.filter(move |(_, op)| op.after == after && op.share > 0.0 && is_allowed(op))
     }
 
-    /// One of them by its share, given a number from 0 to 1.
+    /// Picks a candidate, weighted by share, given a random number from 0 to 1.
     fn choose(&self, after: Option<usize>, slot: usize, mut unit: f64) -> Option<usize> {
-        let chosen = self.following(after, slot).find(|(_, op)| {
+        let chosen = self.candidates(after, slot).find(|(_, op)| {
             unit -= op.share;
             unit < 0.0
         });
         Some(chosen?.0)
     }
 
-    /// An operation with these variables and others that are drawn; none as long as an answer must
-    /// tell them first.
-    fn ask(
+    /// Starts an operation, sampling the variables that are not yet bound. Returns `None` if it
+    /// needs a value that no response has provided yet.
+    fn start_op(
         &mut self,
-        (number, mut known): Asked,
-        before: Known,
-        view: ClientView,
-        random: &mut Stream,
-    ) -> Option<Op> {
-        let op = &self.operations.ops[number];
-        for name in &op.variables.given {
-            known.set(
+        (index, mut bindings): BoundOp,
+        inherited: OwnedBindings,
+        view: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let op = &self.operations.ops[index];
+        for name in &op.variables.builtins {
+            bindings.set(
                 name,
                 match *name {
                     "client" => self.client_name(view.slot).into(),
                     "node" => self.node_ids[view.node].as_str().into(),
-                    other => self.given.value(other).clone(),
+                    other => self.builtins.get_or_null(other).clone(),
                 },
             );
         }
         let mut recalled = Vec::new();
         for (name, source) in &op.variables.sources {
             let value = match source {
-                _ if known.has(name) => continue,
-                Source::Before => Some(before.get(name).or(before.get(shown_as(name)))?.clone()),
-                _ => self.draws.draw(source, (view.slot, name), &known, random),
+                _ if bindings.contains(name) => continue,
+                ValueSource::Inherited => Some(
+                    inherited
+                        .get(name)
+                        .or(inherited.get(canonical_name(name)))?
+                        .clone(),
+                ),
+                _ => self
+                    .sampler
+                    .sample(source, (view.slot, name), &bindings, random),
             };
             match value {
-                Some(value) => known.set(name, value),
+                Some(value) => bindings.set(name, value),
                 None => recalled.push(*name),
             }
         }
         if !recalled.is_empty() {
-            let record = self.draws.recall(&recalled, &known, random)?;
-            recalled
-                .iter()
-                .for_each(|name| known.set(name, record.value(shown_as(name)).clone()));
+            let record = self.sampler.sample_record(&recalled, &bindings, random)?;
+            recalled.iter().for_each(|name| {
+                bindings.set(name, record.get_or_null(canonical_name(name)).clone())
+            });
         }
-        let key = known.get("key").cloned();
+        let key = bindings.get("key").cloned();
         self.keys
-            .extend(key.clone().map(|key| (text_of(&key), key)));
-        let asked = Op {
+            .extend(key.clone().map(|key| (to_plain_string(&key), key)));
+        let client_op = GeneratedOp {
             f: op.f,
             key,
-            value: op.argument.fill(&known),
-            request: request(&op.exchange.invoke, &known),
+            value: op.argument.fill(&bindings),
+            request: build_request(&op.exchange.invoke, &bindings),
             reply_kind: op.exchange.reply_kind(),
             is_read_only: op.is_read_only,
         };
         let slot = &mut self.slots[view.slot];
-        (slot.resends, slot.has_resent) = (op.resend > 0.0 && random.probability(op.resend), false);
-        (slot.pending, slot.before) = (Some((number, known)), before);
-        Some(asked)
+        (slot.should_resend, slot.has_resent) =
+            (op.resend > 0.0 && random.random_bool(op.resend), false);
+        (slot.pending, slot.inherited) = (Some((index, bindings)), inherited);
+        Some(client_op)
     }
 
-    /// The operation that a client invokes after its last one. In the final phase none is left out.
-    fn follower(&mut self, view: ClientView, random: &mut Stream) -> Option<Op> {
-        let (last, before) = self.slots[view.slot].done.take()?;
-        let (first, _) = self.following(Some(last), view.slot).next()?;
-        let number = match self.slots[view.slot].finals {
+    /// Starts a follow-up to the client's last operation, if one is chosen. The final phase always
+    /// runs the follow-up.
+    fn start_follow_up(
+        &mut self,
+        view: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let (last, inherited) = self.slots[view.slot].last_ok.take()?;
+        let (first, _) = self.candidates(Some(last), view.slot).next()?;
+        let index = match self.slots[view.slot].final_ops {
             Some(_) => first,
-            None => self.choose(Some(last), view.slot, random.unit())?,
+            None => self.choose(Some(last), view.slot, random.next_f64())?,
         };
-        self.ask((number, Known::default()), before, view, random)
+        self.start_op((index, OwnedBindings::default()), inherited, view, random)
     }
 
-    /// The operations of a client in a final pass: the first client of each node reads everything.
-    fn finals(&self, slot: usize) -> VecDeque<Asked> {
+    /// Returns a client's operations for one final pass. The first client of each node reads every
+    /// key.
+    fn final_ops(&self, slot: usize) -> VecDeque<BoundOp> {
         let mut finals = VecDeque::new();
-        for (number, op) in self.operations.ops.iter().enumerate() {
-            let of_key = |key: &Value| (number, Known::from_iter([("key", key.clone())]));
+        for (index, op) in self.operations.ops.iter().enumerate() {
+            let for_key = |key: &Value| (index, OwnedBindings::from_iter([("key", key.clone())]));
             match op.has_key() {
                 _ if slot >= self.readers
-                    || op.at_the_end == AtTheEnd::No
-                    || !op.played_by.is_empty() => {}
-                true => finals.extend(self.keys.values().map(of_key)),
-                false => finals.push_back((number, Known::default())),
+                    || op.final_mode == FinalMode::Skip
+                    || !op.client_names.is_empty() => {}
+                true => finals.extend(self.keys.values().map(for_key)),
+                false => finals.push_back((index, OwnedBindings::default())),
             }
         }
         finals
     }
 
-    /// An operation went well.
-    fn done(&mut self, slot: usize, (number, mut told): Asked) -> Result<Answer, String> {
-        let (op, slot) = (&self.operations.ops[number], &mut self.slots[slot]);
-        let result = op.completion(&told, &self.node_ids)?;
-        let goes_on = op.at_the_end == AtTheEnd::Drain && !result.is_null() && self.left > 0;
-        if let Some(finals) = slot.finals.as_mut().filter(|_| goes_on) {
-            self.left -= 1;
-            let key = told
+    /// Records a successful operation and returns its outcome.
+    fn complete_op(
+        &mut self,
+        slot: usize,
+        (index, mut bindings): BoundOp,
+    ) -> Result<OpOutcome, String> {
+        let (op, slot) = (&self.operations.ops[index], &mut self.slots[slot]);
+        let result = op.completion_value(&bindings, &self.node_ids)?;
+        let keep_draining =
+            op.final_mode == FinalMode::Drain && !result.is_null() && self.drain_budget > 0;
+        if let Some(finals) = slot.final_ops.as_mut().filter(|_| keep_draining) {
+            self.drain_budget -= 1;
+            let key = bindings
                 .get("key")
                 .filter(|_| op.has_key())
                 .map(|key| ("key", key.clone()));
-            finals.push_front((number, key.into_iter().collect()));
+            finals.push_front((index, key.into_iter().collect()));
         }
-        told.retain(|name, value| {
-            !(value.is_null() || name == "value" && op.shape() == Shape::List)
+        bindings.retain(|name, value| {
+            !(value.is_null() || name == "value" && op.shape() == ValueShape::List)
         });
-        self.draws.learn(number, told.clone());
-        told.inherit(std::mem::take(&mut slot.before));
-        slot.done = Some((number, told));
-        Ok(Answer::Ok(result))
+        self.sampler.record(index, bindings.clone());
+        bindings.inherit(std::mem::take(&mut slot.inherited));
+        slot.last_ok = Some((index, bindings));
+        Ok(OpOutcome::Ok(result))
     }
 
-    fn at_node(&self, node: usize) -> Known {
-        let mut known = self.given.clone();
-        known.set("node", self.node_ids[node].as_str().into());
-        known
+    fn node_bindings(&self, node: usize) -> OwnedBindings {
+        let mut bindings = self.builtins.clone();
+        bindings.set("node", self.node_ids[node].as_str().into());
+        bindings
     }
 
-    /// A client holds its lock until a release may have happened, so a failed one is repeated.
-    fn release_again(&mut self, slot: usize, number: usize) {
-        let (op, slot) = (&self.operations.ops[number], &mut self.slots[slot]);
-        if op.is("release") && slot.finals.is_none() {
-            slot.done = op.after.map(|before| (before, slot.before.clone()));
+    /// Schedules a failed `release` to be retried. A client holds its lock until a release may have
+    /// taken effect.
+    fn retry_release(&mut self, slot: usize, index: usize) {
+        let (op, slot) = (&self.operations.ops[index], &mut self.slots[slot]);
+        if op.is_function("release") && slot.final_ops.is_none() {
+            slot.last_ok = op.after.map(|before| (before, slot.inherited.clone()));
         }
     }
 }
 
-fn request(template: &Pattern, known: &Known) -> Request {
-    match template.fill(known) {
+fn build_request(template: &Pattern, bindings: &OwnedBindings) -> Request {
+    match template.fill(bindings) {
         Value::Object(body) => Request { body },
         _ => Request::new(""),
     }
 }
 
-impl Generator for Clients {
+impl Generator for TemplateGenerator {
     fn client_name(&self, slot: usize) -> String {
         self.slots[slot].name.clone()
     }
 
-    fn init(&self, node: usize) -> Body {
+    fn init_fields(&self, node: usize) -> Body {
         let init = self.operations.init.as_ref();
-        let mut body = init.map_or_else(Body::new, |init| request(init, &self.at_node(node)).body);
-        if !self.operations.players.is_empty() {
-            body.insert("node_ids".to_owned(), self.given.value("nodes").clone());
+        let mut body = init.map_or_else(Body::new, |init| {
+            build_request(init, &self.node_bindings(node)).body
+        });
+        if !self.operations.peer_clients.is_empty() {
+            body.insert(
+                "node_ids".to_owned(),
+                self.builtins.get_or_null("nodes").clone(),
+            );
         }
         body
     }
 
-    fn setup(&self, node: usize) -> Vec<(Request, &'static str)> {
+    fn setup_requests(&self, node: usize) -> Vec<(Request, &'static str)> {
         let setup = self.operations.setup.iter();
         setup
-            .map(|one| (request(&one.invoke, &self.at_node(node)), one.reply_kind()))
+            .map(|one| {
+                (
+                    build_request(&one.invoke, &self.node_bindings(node)),
+                    one.reply_kind(),
+                )
+            })
             .collect()
     }
 
-    fn next(&mut self, view: ClientView, random: &mut Stream) -> Option<Op> {
-        self.left += 1;
-        self.follower(view, random).or_else(|| {
-            let shares = || self.following(None, view.slot).map(|(_, op)| op.share);
+    fn next(&mut self, view: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        self.drain_budget += 1;
+        self.start_follow_up(view, random).or_else(|| {
+            let shares = || self.candidates(None, view.slot).map(|(_, op)| op.share);
             let unit = if shares().count() > 1 {
-                random.unit()
+                random.next_f64()
             } else {
                 0.0
             };
-            let number = self.choose(None, view.slot, unit * shares().sum::<f64>())?;
-            self.ask((number, Known::default()), Known::default(), view, random)
+            let index = self.choose(None, view.slot, unit * shares().sum::<f64>())?;
+            self.start_op(
+                (index, OwnedBindings::default()),
+                OwnedBindings::default(),
+                view,
+                random,
+            )
         })
     }
 
-    fn final_read(&mut self, _: u32, round: u32, view: ClientView) -> Option<Op> {
+    fn next_final_op(&mut self, _: u32, round: u32, view: ClientContext) -> Option<GeneratedOp> {
         if round == 0 {
-            self.slots[view.slot].finals = Some(self.finals(view.slot));
+            self.slots[view.slot].final_ops = Some(self.final_ops(view.slot));
         }
-        let mut random = self.spare.clone();
-        let mut op = self.follower(view, &mut random);
+        let mut random = self.fallback_random.clone();
+        let mut op = self.start_follow_up(view, &mut random);
         while op.is_none() {
-            let asked = self.slots[view.slot].finals.as_mut()?.pop_front()?;
-            op = self.ask(asked, Known::default(), view, &mut random);
+            let bound_op = self.slots[view.slot].final_ops.as_mut()?.pop_front()?;
+            op = self.start_op(bound_op, OwnedBindings::default(), view, &mut random);
         }
-        self.spare = random;
+        self.fallback_random = random;
         op
     }
 
-    fn ask_again(&mut self, view: ClientView, reply: &Reply) -> Option<Request> {
+    fn follow_up_request(&mut self, view: ClientContext, reply: &Reply) -> Option<Request> {
         let slot = &mut self.slots[view.slot];
-        let (number, known) = slot.pending.as_mut()?;
-        let op = &self.operations.ops[*number];
-        if !slot.resends {
-            op.exchange.saying(Meaning::NotYet).next()?;
+        let (index, bindings) = slot.pending.as_mut()?;
+        let op = &self.operations.ops[*index];
+        if !slot.should_resend {
+            op.exchange.patterns(ResponseKind::NotYet).next()?;
         }
-        match op.understand(&reply.clone(), known).ok()?? {
-            (Meaning::NotYet, mut told) => {
-                // A job's number stays known; a place in a queue may change.
+        match op.match_response(&reply.clone(), bindings).ok()?? {
+            (ResponseKind::NotYet, mut captured) => {
+                // Keep only the variables that the poll uses, such as a job ID. Others, such as a
+                // queue position, may change.
                 let poll = op.poll.as_ref().unwrap_or(&op.exchange.invoke);
-                told.retain(|name, _| poll.variables().contains(name));
-                known.inherit(told);
-                Some(request(poll, known))
+                captured.retain(|name, _| poll.variables().contains(name));
+                bindings.inherit(captured);
+                Some(build_request(poll, bindings))
             }
-            (Meaning::Ok, _) if slot.resends => {
-                (slot.resends, slot.has_resent) = (false, true);
-                Some(request(&op.exchange.invoke, known))
+            (ResponseKind::Ok, _) if slot.should_resend => {
+                (slot.should_resend, slot.has_resent) = (false, true);
+                Some(build_request(&op.exchange.invoke, bindings))
             }
             _ => None,
         }
     }
 
-    fn expiry(&mut self, view: ClientView) -> Option<(Op, u64)> {
-        let (last, _) = self.slots[view.slot].done.as_ref()?;
+    fn lease_expiry(&mut self, view: ClientContext) -> Option<(GeneratedOp, u64)> {
+        let (last, _) = self.slots[view.slot].last_ok.as_ref()?;
         let mut ops = self.operations.ops.iter().enumerate();
-        let (number, op) =
-            ops.find(|(_, op)| op.after == Some(*last) && op.expires_ns.is_some())?;
-        let (_, before) = self.slots[view.slot].done.take()?;
-        self.ask(
-            (number, Known::default()),
-            before,
+        let (index, op) = ops.find(|(_, op)| op.after == Some(*last) && op.expires_ns.is_some())?;
+        let (_, inherited) = self.slots[view.slot].last_ok.take()?;
+        self.start_op(
+            (index, OwnedBindings::default()),
+            inherited,
             view,
-            &mut self.spare.clone(),
+            &mut self.fallback_random.clone(),
         )
         .zip(op.expires_ns)
     }
 
-    fn value(&mut self, _: ClientView, op: &Op, _: &Reply) -> Result<Value, String> {
+    fn extract_result(
+        &mut self,
+        _: ClientContext,
+        op: &GeneratedOp,
+        _: &Reply,
+    ) -> Result<Value, String> {
         Ok(op.value.clone())
     }
 
-    fn failed(&mut self, view: ClientView, _: &Op, error: &OpError) {
+    fn on_op_error(&mut self, view: ClientContext, _: &GeneratedOp, error: &OpError) {
         let pending = self.slots[view.slot].pending.take();
-        if let Some((number, _)) = pending.filter(|_| error.name == "node-down") {
-            self.release_again(view.slot, number);
+        if let Some((index, _)) = pending.filter(|_| error.name == "node-down") {
+            self.retry_release(view.slot, index);
         }
     }
 
-    fn answer(&mut self, view: ClientView, op: &Op, reply: &Reply) -> Answer {
-        let Some((number, known)) = self.slots[view.slot].pending.take() else {
-            return understand(self, view, op, reply);
+    fn interpret_response(
+        &mut self,
+        view: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
+        let Some((index, bindings)) = self.slots[view.slot].pending.take() else {
+            return default_interpret_response(self, view, op, reply);
         };
         let refused = || OpError {
             code: reply.error_code(),
             name: "refused".to_owned(),
-            text: reply.get("text").map(text_of).unwrap_or_default(),
+            text: reply.get("text").map(to_plain_string).unwrap_or_default(),
         };
-        let meaning = self.operations.ops[number].understand(reply, &known);
-        let answer = meaning.and_then(|meaning| match meaning {
-            Some((Meaning::Ok, told)) => self.done(view.slot, (number, told)),
-            Some((Meaning::Fail, _)) => Ok(Answer::Fail(refused())),
-            Some(_) => Ok(Answer::Info(refused())),
-            None => Ok(understand(self, view, op, reply)),
+        let meaning = self.operations.ops[index].match_response(reply, &bindings);
+        let outcome = meaning.and_then(|meaning| match meaning {
+            Some((ResponseKind::Ok, captured)) => self.complete_op(view.slot, (index, captured)),
+            Some((ResponseKind::Fail, _)) => Ok(OpOutcome::Fail(refused())),
+            Some(_) => Ok(OpOutcome::Info(refused())),
+            None => Ok(default_interpret_response(self, view, op, reply)),
         });
-        match answer.unwrap_or_else(Answer::Malformed) {
-            // The first request took effect.
-            Answer::Fail(error) if self.slots[view.slot].has_resent => Answer::Info(error),
-            Answer::Fail(error) => {
-                self.release_again(view.slot, number);
-                Answer::Fail(error)
+        match outcome.unwrap_or_else(OpOutcome::Malformed) {
+            // The resend failed, but the original request took effect.
+            OpOutcome::Fail(error) if self.slots[view.slot].has_resent => OpOutcome::Info(error),
+            OpOutcome::Fail(error) => {
+                self.retry_release(view.slot, index);
+                OpOutcome::Fail(error)
             }
             answer => answer,
         }

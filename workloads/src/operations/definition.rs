@@ -1,61 +1,64 @@
-//! The operations of a workload, with everything that follows from their models.
+//! Validated operation definitions, with the defaults of their models applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::ModelKind;
 use serde_json::Value;
 
-use super::draws::Source;
+use super::draws::ValueSource;
 use super::exchange::Exchange;
-use super::functions::{Function, Shape};
-use crate::pattern::{Name, Pattern};
+use super::functions::{ModelFunction, ValueShape};
+use crate::pattern::{Pattern, VarName};
 
-/// Variables that every message can have.
-pub(super) const GIVEN: [Name; 4] = ["client", "node", "nodes", "topology"];
+/// Built-in variables, which Splitbrain provides.
+pub(super) const BUILTIN_VARIABLES: [VarName; 4] = ["client", "node", "nodes", "topology"];
 
-/// All that clients send.
+/// All requests that the clients of a workload send.
 #[derive(Debug)]
 pub(crate) struct Operations {
-    /// Further fields of `init`.
+    /// Additional fields for the `init` message.
     pub(crate) init: Option<Pattern>,
-    /// Requests that every node answers after `init`.
+    /// Requests that every node must respond to after `init`.
     pub(super) setup: Vec<Exchange>,
-    /// The names of clients that play nodes.
-    pub(crate) players: Vec<String>,
+    /// The names of the clients that act as peer nodes.
+    pub(crate) peer_clients: Vec<String>,
     pub(crate) ops: Vec<OpDef>,
 }
 
-/// An operation.
+/// The definition of a client operation.
 #[derive(Debug)]
 pub(crate) struct OpDef {
-    /// Its name in the file.
+    /// The operation's name in the workload file.
     pub(crate) name: &'static str,
-    /// Its name in histories.
+    /// The function name recorded in histories.
     pub(crate) f: &'static str,
     pub(super) doc: &'static str,
-    /// The model that it works on, with the function of that; none if it is only asked.
+    /// The model that the operation acts on. This and `function` are `None` if no model checks it.
     pub(crate) model: Option<ModelKind>,
-    pub(crate) function: Option<Function>,
-    /// The values of its invocation and of its completion in histories.
+    pub(crate) function: Option<ModelFunction>,
+    /// The template for the invocation value in histories.
     pub(super) argument: Pattern,
+    /// The template for the completion value in histories.
     pub(super) result: Pattern,
     pub(crate) exchange: Exchange,
-    /// What is asked after an answer that says to wait.
+    /// The request to send after a `not_yet` response, if it differs from the original request.
     pub(super) poll: Option<Pattern>,
     pub(super) variables: Variables,
-    /// Values of variables for documents.
+    /// Example variable values for documentation.
     pub(super) example: BTreeMap<String, Value>,
-    /// The names of the clients that invoke it; any, if there are none.
-    pub(super) played_by: Vec<String>,
-    /// The operation that it follows.
+    /// The names of the clients that may invoke the operation. Empty means any client.
+    pub(super) client_names: Vec<String>,
+    /// The index of the operation that this one follows.
     pub(super) after: Option<usize>,
-    /// Its share of all operations, or of those that it follows.
+    /// The operation's share of all operations. With `after`, the probability that it follows its
+    /// predecessor.
     pub(super) share: f64,
-    /// The share of its requests that are sent twice.
+    /// The fraction of requests that are sent twice.
     pub(super) resend: f64,
-    /// It happens without a message, this long after the operation before was invoked.
+    /// For a lease release: the time from the invocation of the previous operation until the lease
+    /// expires. No message is sent.
     pub(super) expires_ns: Option<u64>,
-    pub(super) at_the_end: AtTheEnd,
+    pub(super) final_mode: FinalMode,
     pub(super) is_read_only: bool,
     pub(super) is_required: bool,
 }
@@ -63,32 +66,33 @@ pub(crate) struct OpDef {
 /// The variables of an operation.
 #[derive(Debug, Default)]
 pub(super) struct Variables {
-    /// Those that a client fills in, the key first: what was seen depends on it.
-    pub(super) sources: Vec<(Name, Source)>,
-    /// Those of [`GIVEN`] that it uses.
-    pub(super) given: Vec<Name>,
-    /// Those that are drawn as numbers and come back inside texts.
-    pub(super) numbers_in_texts: BTreeSet<Name>,
+    /// The variables that the client fills in. `key` comes first, because previously seen values
+    /// are looked up by key.
+    pub(super) sources: Vec<(VarName, ValueSource)>,
+    /// The built-in variables that the operation uses.
+    pub(super) builtins: Vec<VarName>,
+    /// Variables that are generated as numbers but are embedded in strings in responses.
+    pub(super) numbers_in_strings: BTreeSet<VarName>,
 }
 
-/// Whether an operation is invoked in the final phase.
+/// The behavior of an operation in the final phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AtTheEnd {
-    No,
-    /// Once at every node, for every key.
+pub(super) enum FinalMode {
+    Skip,
+    /// Invoked once on every node, for every key.
     Once,
-    /// Until nothing comes.
+    /// Repeated until it returns nothing.
     Drain,
 }
 
-/// A function without which a run shows nothing.
+/// A function that must succeed at least once for a run to pass.
 #[derive(Debug, Clone, Copy)]
-pub struct Required {
-    /// Its name in histories.
+pub struct RequiredOp {
+    /// The function name recorded in histories.
     pub f: &'static str,
-    /// The type of its requests.
+    /// The message type of its requests.
     pub kind: &'static str,
-    /// A variable that an answer must tell before it can be invoked.
+    /// A variable that must be captured from a response before the function can be invoked.
     pub waits_for: Option<&'static str>,
 }
 
@@ -100,53 +104,59 @@ impl OpDef {
             .is_some_and(|(name, _)| *name == "key")
     }
 
-    /// Whether its requests have something of earlier answers that is no value of its model.
-    pub(crate) fn passes_on_answers(&self) -> bool {
-        let is_plain =
+    /// Returns whether requests carry data from earlier responses, other than the model's own
+    /// arguments.
+    pub(crate) fn forwards_response_data(&self) -> bool {
+        let is_model_argument =
             |name| self.model.is_some() && ["key", "value", "from", "offset"].contains(name);
         self.variables.sources.iter().any(|(name, source)| {
             let all = match source {
-                Source::Mostly(both) => &both[..],
+                ValueSource::Mostly(both) => &both[..],
                 one => std::slice::from_ref(one),
             };
             all.iter()
-                .any(|one| matches!(one, Source::Seen | Source::Before))
-                && !is_plain(name)
+                .any(|one| matches!(one, ValueSource::Seen | ValueSource::Inherited))
+                && !is_model_argument(name)
         })
     }
 
-    pub(super) fn shape(&self) -> Shape {
-        self.function.map_or(Shape::Any, |function| function.shape)
+    pub(super) fn shape(&self) -> ValueShape {
+        self.function
+            .map_or(ValueShape::Any, |function| function.shape)
     }
 
-    pub(super) fn is(&self, f: &str) -> bool {
+    pub(super) fn is_function(&self, f: &str) -> bool {
         self.function.is_some_and(|function| function.f == f)
     }
 }
 
 impl Operations {
-    /// The models of its operations.
+    /// Returns the models that the operations act on.
     pub(crate) fn models(&self) -> BTreeSet<ModelKind> {
         self.ops.iter().filter_map(|op| op.model).collect()
     }
 
+    /// Returns the message types of either the read-only operations or all the others.
     pub(crate) fn request_types(&self, is_read_only: bool) -> Vec<&str> {
         let sent = self.ops.iter().filter(|op| op.expires_ns.is_none());
         let ops = sent.filter(|op| op.is_read_only == is_read_only);
-        ops.filter_map(|op| op.exchange.invoke.kind()).collect()
+        ops.filter_map(|op| op.exchange.invoke.message_type())
+            .collect()
     }
 
-    pub(crate) fn required(&'static self) -> Vec<Required> {
-        let mut all: Vec<Required> = Vec::new();
+    /// Returns the functions that must succeed at least once, without duplicates.
+    pub(crate) fn required_ops(&'static self) -> Vec<RequiredOp> {
+        let mut all: Vec<RequiredOp> = Vec::new();
         for op in self.ops.iter().filter(|op| op.is_required) {
             let mut sources = op.variables.sources.iter();
-            let told = sources.rfind(|(_, source)| matches!(source, Source::Seen | Source::Before));
+            let dependency = sources
+                .rfind(|(_, source)| matches!(source, ValueSource::Seen | ValueSource::Inherited));
             if all.iter().all(|other| other.f != op.f) {
-                let kind = op.exchange.invoke.kind().unwrap_or(op.f);
-                all.push(Required {
+                let kind = op.exchange.invoke.message_type().unwrap_or(op.f);
+                all.push(RequiredOp {
                     f: op.f,
                     kind,
-                    waits_for: told.map(|(name, _)| *name),
+                    waits_for: dependency.map(|(name, _)| *name),
                 });
             }
         }

@@ -1,73 +1,76 @@
-//! Where the variables of requests come from.
+//! Generates values for the variables in requests.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use checker::ModelKind;
 use serde_json::{Value, json};
 
-use crate::pattern::{Known, Name, text_of};
-use crate::random::Stream;
-use crate::values::{Values, key, phrase};
+use crate::pattern::{OwnedBindings, VarName, to_plain_string};
+use crate::random::RandomStream;
+use crate::values::{ValueGenerator, nth_key, random_phrase};
 
-/// Number of keys unless `--key-count` says otherwise.
-const KEYS: usize = 5;
-/// Number of answers that are remembered for each key and operation.
-const MEMORY: usize = 32;
+/// The number of keys if `--key-count` is not set.
+const DEFAULT_KEY_COUNT: usize = 5;
+/// The number of responses to remember for each key and operation.
+const MAX_RECORDS: usize = 32;
 
-/// The source of a variable.
+/// A way to generate the values of a variable.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Source {
-    /// Whole numbers, never twice, in no order, far apart, 0 among them.
+pub(super) enum ValueSource {
+    /// Unique, unordered, widely spaced integers, including 0.
     Number,
-    /// Never twice; with quotes, blanks, letters of all kinds, and the empty text.
+    /// Unique strings, including quotes, spaces, non-ASCII letters and the empty string.
     Text,
-    /// Longer texts that come again; some with line breaks, backslashes and markup.
+    /// Longer strings that may repeat. Some contain line breaks, backslashes and markup.
     Phrase,
-    /// 1, 2, 3, ... of each client.
+    /// A per-client counter that starts at 1.
     Count,
-    /// What answers showed, mostly the newest.
+    /// A value from an earlier successful operation, usually the most recent one.
     Seen,
-    /// What the operation before had.
-    Before,
-    /// One of a few keys, as a text or as a number.
+    /// The value from the operation that this one follows.
+    Inherited,
+    /// One of a small set of string keys.
     Key,
+    /// One of a small set of integer keys.
     Index,
     Range(i64, i64),
     OneOf(Vec<Value>),
-    Always(Value),
+    Constant(Value),
     /// The values in order, each for this many consecutive requests of a client.
     Cycle(Vec<Value>, u64),
-    /// The first, and in one of sixteen cases the second.
+    /// The first source with probability 15/16, and the second otherwise.
     Mostly(Box<[Self; 2]>),
 }
 
-/// The name under which answers show a variable: those of a compare-and-set are values.
-pub(super) fn shown_as(name: Name) -> Name {
+/// Returns the name under which a variable is recorded. The `from` and `to` of a compare-and-set
+/// both map to `value`.
+pub(super) fn canonical_name(name: VarName) -> VarName {
     match name {
         "from" | "to" => "value",
         other => other,
     }
 }
 
-impl Source {
-    /// Reads a source.
+impl ValueSource {
+    /// Parses a value source from a workload file.
     ///
     /// # Errors
-    /// What to write instead.
-    pub(super) fn of(value: &Value) -> Result<Self, String> {
+    ///
+    /// Returns a message that describes the expected syntax.
+    pub(super) fn from_json(value: &Value) -> Result<Self, String> {
         let text =
             match (value, value.get("mostly"), value.get("seldom")) {
                 (Value::String(text), ..) => text.as_str(),
                 (Value::Array(all), ..) if !all.is_empty() => return Ok(Self::OneOf(all.clone())),
                 (Value::Array(_), ..) => return Err("the list of choices is empty".to_owned()),
-                _ if value.get("cycle").is_some() => return Self::cycle(value),
+                _ if value.get("cycle").is_some() => return Self::parse_cycle(value),
                 (_, Some(mostly), Some(seldom)) => {
                     return Ok(Self::Mostly(Box::new([
-                        Self::of(mostly)?,
-                        Self::of(seldom)?,
+                        Self::from_json(mostly)?,
+                        Self::from_json(seldom)?,
                     ])));
                 }
-                (_, None, None) => return Ok(Self::Always(value.clone())),
+                (_, None, None) => return Ok(Self::Constant(value.clone())),
                 _ => return Err(
                     "both `mostly` and `seldom` are required, as in { mostly = \"int\", seldom = \
                      \"null\" }"
@@ -83,7 +86,7 @@ impl Source {
             ("count", _) => Ok(Self::Count),
             ("seen", _) => Ok(Self::Seen),
             ("index", _) => Ok(Self::Index),
-            ("null", _) => Ok(Self::Always(Value::Null)),
+            ("null", _) => Ok(Self::Constant(Value::Null)),
             (_, Some((low, high))) if low <= high => Ok(Self::Range(low, high)),
             _ if text.contains('{') => Err(format!(
                 "a value source cannot contain variables: put \"{text}\" in the message instead"
@@ -95,7 +98,7 @@ impl Source {
         }
     }
 
-    fn cycle(table: &Value) -> Result<Self, String> {
+    fn parse_cycle(table: &Value) -> Result<Self, String> {
         match (&table["cycle"], table["repeat"].as_u64()) {
             (Value::Array(values), Some(repeat @ 1..)) if !values.is_empty() => {
                 Ok(Self::Cycle(values.clone(), repeat))
@@ -107,23 +110,24 @@ impl Source {
         }
     }
 
-    /// The source of a variable that the file says nothing of.
-    pub(super) fn usual(model: Option<ModelKind>, removes: bool, variable: &str) -> Self {
+    /// Returns the source for a variable that the workload file does not configure.
+    pub(super) fn default_for(model: Option<ModelKind>, is_remove: bool, variable: &str) -> Self {
         match (variable, model) {
             ("key", _) => Self::Key,
             ("value", Some(ModelKind::Counter)) => Self::Range(0, 9),
             ("value", Some(ModelKind::Text)) => Self::Text,
-            // Elements come again, or a two-phase set would pass.
-            ("value", Some(ModelKind::OrSet)) if !removes => Self::Range(0, 60),
-            ("value" | "to", _) if !removes => Self::Number,
+            // Elements must be added repeatedly, or a two-phase set would pass as an OR-set.
+            ("value", Some(ModelKind::OrSet)) if !is_remove => Self::Range(0, 60),
+            ("value" | "to", _) if !is_remove => Self::Number,
             _ => Self::Seen,
         }
     }
 
-    /// A value of this source, for documents; none if it has no values of its own.
+    /// Returns an example value for documentation, or `None` if the source only reuses earlier
+    /// values.
     pub(super) fn example(&self) -> Option<Value> {
         Some(match self {
-            Self::Seen | Self::Before => return None,
+            Self::Seen | Self::Inherited => return None,
             Self::Number => json!(17),
             Self::Text => json!("v17"),
             Self::Phrase => json!("Please echo 35"),
@@ -132,7 +136,7 @@ impl Source {
             Self::Index => json!(0),
             Self::Range(_, high) => json!(high),
             Self::OneOf(values) | Self::Cycle(values, _) => values[0].clone(),
-            Self::Always(value) => value.clone(),
+            Self::Constant(value) => value.clone(),
             Self::Mostly(both) => both[0].example()?,
         })
     }
@@ -142,109 +146,115 @@ impl Source {
     }
 }
 
-/// The state of all sources in a run.
-pub(super) struct Draws {
-    keys: u64,
-    values: Values,
-    /// By client and variable.
-    counts: BTreeMap<(usize, Name), u64>,
-    /// By key: the operations that went well, with their variables, the newest last.
-    seen: BTreeMap<String, VecDeque<(usize, Known)>>,
+/// The state of all value sources in a run.
+pub(super) struct ValueSampler {
+    key_count: u64,
+    values: ValueGenerator,
+    /// The number of values sampled, by client and variable.
+    counts: BTreeMap<(usize, VarName), u64>,
+    /// The index and variables of recent successful operations, by key, oldest first.
+    seen: BTreeMap<String, VecDeque<(usize, OwnedBindings)>>,
 }
 
-fn key_of(known: &Known) -> String {
-    known.get("key").map(text_of).unwrap_or_default()
+fn key_string(bindings: &OwnedBindings) -> String {
+    bindings.get("key").map(to_plain_string).unwrap_or_default()
 }
 
-impl Draws {
+impl ValueSampler {
     pub(super) fn new(clients: usize, keys: Option<usize>) -> Self {
         Self {
-            keys: keys.unwrap_or(KEYS).max(1) as u64,
-            values: Values::new(clients),
+            key_count: keys.unwrap_or(DEFAULT_KEY_COUNT).max(1) as u64,
+            values: ValueGenerator::new(clients),
             counts: BTreeMap::new(),
             seen: BTreeMap::new(),
         }
     }
 
-    /// A new value for a client; none if it is to be recalled.
-    pub(super) fn draw(
+    /// Samples a value for a client's variable. Returns `None` if the value must come from an
+    /// earlier operation.
+    pub(super) fn sample(
         &mut self,
-        source: &Source,
-        (slot, name): (usize, Name),
-        known: &Known,
-        random: &mut Stream,
+        source: &ValueSource,
+        (slot, name): (usize, VarName),
+        bindings: &OwnedBindings,
+        random: &mut RandomStream,
     ) -> Option<Value> {
         Some(match source {
-            Source::Seen | Source::Before => return None,
-            Source::Number => self.values.number(slot).into(),
-            Source::Text => self.values.text(slot, &key_of(known)).into(),
-            Source::Phrase => phrase(random).into(),
-            Source::Count => self.count(slot, name).into(),
-            Source::Cycle(values, repeat) => {
-                let round = (self.count(slot, name) - 1) / repeat;
+            ValueSource::Seen | ValueSource::Inherited => return None,
+            ValueSource::Number => self.values.next_number(slot).into(),
+            ValueSource::Text => self.values.next_string(slot, &key_string(bindings)).into(),
+            ValueSource::Phrase => random_phrase(random).into(),
+            ValueSource::Count => self.next_count(slot, name).into(),
+            ValueSource::Cycle(values, repeat) => {
+                let round = (self.next_count(slot, name) - 1) / repeat;
                 values[(round % values.len() as u64) as usize].clone()
             }
-            Source::Key => key(random.below(self.keys) as usize).into(),
-            Source::Index => random.below(self.keys).into(),
-            Source::Range(low, high) => {
+            ValueSource::Key => nth_key(random.below(self.key_count) as usize).into(),
+            ValueSource::Index => random.below(self.key_count).into(),
+            ValueSource::Range(low, high) => {
                 let width = high.abs_diff(*low).saturating_add(1);
                 low.wrapping_add_unsigned(random.below(width)).into()
             }
-            Source::OneOf(values) => random.pick(values)?.clone(),
-            Source::Always(value) => value.clone(),
-            Source::Mostly(both) => self.draw(
-                &both[usize::from(random.chance(1, 16))],
+            ValueSource::OneOf(values) => random.choose(values)?.clone(),
+            ValueSource::Constant(value) => value.clone(),
+            ValueSource::Mostly(both) => self.sample(
+                &both[usize::from(random.random_ratio(1, 16))],
                 (slot, name),
-                known,
+                bindings,
                 random,
             )?,
         })
     }
 
-    /// Counts a draw of a client's variable, and returns its number, starting at 1.
-    fn count(&mut self, slot: usize, name: Name) -> u64 {
+    /// Increments and returns the counter of a client's variable. The first result is 1.
+    fn next_count(&mut self, slot: usize, name: VarName) -> u64 {
         let count = self.counts.entry((slot, name)).or_default();
         *count += 1;
         *count
     }
 
-    /// Remembers the variables of an operation that went well.
-    pub(super) fn learn(&mut self, op: usize, mut record: Known) {
+    /// Records the variables of a successful operation.
+    pub(super) fn record(&mut self, op: usize, mut record: OwnedBindings) {
         if let Some(to) = record.get("to").cloned() {
             record.set("value", to);
         }
-        let seen = self.seen.entry(key_of(&record)).or_default();
+        let seen = self.seen.entry(key_string(&record)).or_default();
         seen.push_back((op, record));
         let oldest = (0..seen.len())
             .rev()
             .filter(|at| seen[*at].0 == op)
-            .nth(MEMORY);
+            .nth(MAX_RECORDS);
         oldest.and_then(|at| seen.remove(at));
     }
 
-    /// An operation that had all of these together: mostly the newest, at times an older one.
-    pub(super) fn recall(
+    /// Picks a recorded operation that has all of `names` and returns its variables. Usually picks
+    /// the most recent one.
+    pub(super) fn sample_record(
         &self,
-        names: &[Name],
-        known: &Known,
-        random: &mut Stream,
-    ) -> Option<&Known> {
-        let seen = match known.has("key") {
-            true => self.seen.get(&key_of(known)),
+        names: &[VarName],
+        bindings: &OwnedBindings,
+        random: &mut RandomStream,
+    ) -> Option<&OwnedBindings> {
+        let seen = match bindings.contains("key") {
+            true => self.seen.get(&key_string(bindings)),
             false => self
                 .seen
                 .values()
                 .nth(random.below(self.seen.len() as u64) as usize),
         };
-        let has_all = |record: &&Known| names.iter().all(|name| record.has(shown_as(name)));
-        let fit: Vec<&Known> = seen?
+        let has_all = |record: &&OwnedBindings| {
+            names
+                .iter()
+                .all(|name| record.contains(canonical_name(name)))
+        };
+        let candidates: Vec<&OwnedBindings> = seen?
             .iter()
             .map(|(_, record)| record)
             .filter(has_all)
             .collect();
-        match random.chance(3, 4) {
-            true => fit.last().copied(),
-            false => random.pick(&fit).copied(),
+        match random.random_ratio(3, 4) {
+            true => candidates.last().copied(),
+            false => random.choose(&candidates).copied(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A request and what its answers mean, on stdin and stdout or in HTTP.
+//! A request template and the patterns that classify its responses, over stdio or HTTP.
 
 use std::collections::BTreeSet;
 
@@ -6,14 +6,14 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::options::unknown;
-use crate::pattern::written::{message, pattern, several, template};
-use crate::pattern::{Known, Name, Pattern, text_of};
-use crate::toml_file::At;
+use crate::options::unknown_name_message;
+use crate::pattern::written::{one_or_many, parse_message, parse_pattern, parse_template};
+use crate::pattern::{OwnedBindings, Pattern, VarName, to_plain_string};
+use crate::toml_file::TableCursor;
 
 /// A request and its possible responses.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
-pub(crate) struct WrittenExchange {
+pub(crate) struct RawExchange {
     /// The request. An HTTP request has `method`, `path`, `headers` and `body`.
     pub(super) invoke: Option<Value>,
     /// The response, or list of responses, meaning that the operation succeeded. An HTTP response
@@ -27,28 +27,29 @@ pub(crate) struct WrittenExchange {
     not_yet: Option<Value>,
 }
 
-/// What an answer says about its operation. The order decides between equal answers.
+/// The outcome that a response indicates. If several patterns match equally well, the later variant
+/// wins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Meaning {
+pub(crate) enum ResponseKind {
     Ok,
     NotYet,
     Info,
     Fail,
 }
 
-impl Meaning {
-    /// Its key in files.
-    pub(super) fn key(self) -> &'static str {
+impl ResponseKind {
+    /// Returns the key that lists such responses in a workload file.
+    pub(super) fn as_str(self) -> &'static str {
         ["ok", "not_yet", "info", "fail"][self as usize]
     }
 }
 
-/// See the module.
+/// A request template and the patterns of its possible responses.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Exchange {
     pub(crate) invoke: Pattern,
-    /// Those that say `ok` are first.
-    pub(crate) answers: Vec<(Meaning, Pattern)>,
+    /// The response patterns, with the `ok` patterns first.
+    pub(crate) responses: Vec<(ResponseKind, Pattern)>,
 }
 
 impl Exchange {
@@ -56,37 +57,43 @@ impl Exchange {
         is_http(&self.invoke)
     }
 
-    /// The answers with a meaning.
-    pub(crate) fn saying(&self, meaning: Meaning) -> impl Iterator<Item = &Pattern> {
-        self.answers
+    /// Returns the response patterns of the given kind.
+    pub(crate) fn patterns(&self, kind: ResponseKind) -> impl Iterator<Item = &Pattern> {
+        self.responses
             .iter()
-            .filter(move |one| one.0 == meaning)
+            .filter(move |one| one.0 == kind)
             .map(|one| &one.1)
     }
 
-    /// The variables of answers with a meaning.
-    pub(crate) fn told(&self, meaning: Meaning) -> BTreeSet<Name> {
-        self.saying(meaning).flat_map(Pattern::variables).collect()
+    /// Returns the variables in the response patterns of the given kind.
+    pub(crate) fn response_variables(&self, kind: ResponseKind) -> BTreeSet<VarName> {
+        self.patterns(kind).flat_map(Pattern::variables).collect()
     }
 
-    /// The type of an answer that says `ok`.
+    /// Returns the message type of an `ok` response, or an empty string if there is none.
     pub(super) fn reply_kind(&self) -> &str {
-        self.saying(Meaning::Ok)
-            .find_map(Pattern::kind)
+        self.patterns(ResponseKind::Ok)
+            .find_map(Pattern::message_type)
             .unwrap_or_default()
     }
 
-    /// What an answer means and tells, by the most demanding pattern that it fits.
-    pub(crate) fn understand(&self, answer: &Value, known: &Known) -> Option<(Meaning, Known)> {
-        let fitting = self.answers.iter().filter_map(|(meaning, pattern)| {
+    /// Matches a response against the patterns. Returns the kind and the bindings of the most
+    /// specific match.
+    pub(crate) fn match_response(
+        &self,
+        response: &Value,
+        bindings: &OwnedBindings,
+    ) -> Option<(ResponseKind, OwnedBindings)> {
+        let matches = self.responses.iter().filter_map(|(meaning, pattern)| {
             Some((
-                pattern.understand(answer, known)?,
-                pattern.weight(known),
+                pattern.match_response(response, bindings)?,
+                pattern.specificity(bindings),
                 *meaning,
             ))
         });
-        let (told, _, meaning) = fitting.max_by_key(|(_, weight, meaning)| (*weight, *meaning))?;
-        Some((meaning, told))
+        let (captured, _, meaning) =
+            matches.max_by_key(|(_, weight, meaning)| (*weight, *meaning))?;
+        Some((meaning, captured))
     }
 }
 
@@ -94,66 +101,69 @@ fn is_http(request: &Pattern) -> bool {
     request.field("type").is_none() && request.field("path").is_some()
 }
 
-impl WrittenExchange {
-    /// Reads it. `usual` has the request and the `ok` that stand for what is left out.
-    pub(crate) fn read(&self, at: &mut At<'_, '_>, usual: [&Value; 2]) -> Exchange {
-        let invoke = request(at, "invoke", self.invoke.as_ref().unwrap_or(usual[0]));
-        let mut answers: Vec<(Meaning, Pattern)> = Vec::new();
-        for (meaning, written) in [
-            (Meaning::Ok, self.ok.as_ref().or(Some(usual[1]))),
-            (Meaning::Fail, self.fail.as_ref()),
-            (Meaning::Info, self.info.as_ref()),
-            (Meaning::NotYet, self.not_yet.as_ref()),
+impl RawExchange {
+    /// Parses and validates the exchange. `defaults` holds the request and the `ok` pattern to use
+    /// if they are omitted.
+    pub(crate) fn parse(&self, at: &mut TableCursor<'_, '_>, defaults: [&Value; 2]) -> Exchange {
+        let invoke = parse_request(at, "invoke", self.invoke.as_ref().unwrap_or(defaults[0]));
+        let mut responses: Vec<(ResponseKind, Pattern)> = Vec::new();
+        for (meaning, raw) in [
+            (ResponseKind::Ok, self.ok.as_ref().or(Some(defaults[1]))),
+            (ResponseKind::Fail, self.fail.as_ref()),
+            (ResponseKind::Info, self.info.as_ref()),
+            (ResponseKind::NotYet, self.not_yet.as_ref()),
         ] {
-            let key = meaning.key();
-            if written.is_some_and(|written| several(written).is_empty()) {
+            let key = meaning.as_str();
+            if raw.is_some_and(|written| one_or_many(written).is_empty()) {
                 at.error(
                     key,
                     "an empty list matches no response: use {} to match any response of the \
                      default type",
                 );
             }
-            for written in written.into_iter().flat_map(several) {
-                let mut answer = message(at, key, written);
+            for raw in raw.into_iter().flat_map(one_or_many) {
+                let mut response = parse_message(at, key, raw);
                 if is_http(&invoke) {
-                    http_answer(at, meaning, &mut answer);
+                    normalize_http_response(at, meaning, &mut response);
                 } else {
-                    let kind =
-                        format!("{}_ok", invoke.field("type").map(shown).unwrap_or_default());
-                    answer.entry("type").or_insert(kind.into());
+                    let kind = format!(
+                        "{}_ok",
+                        invoke.field("type").map(example_string).unwrap_or_default()
+                    );
+                    response.entry("type").or_insert(kind.into());
                 }
-                if answer.contains_key("in_reply_to") || answer.contains_key("msg_id") {
+                if response.contains_key("in_reply_to") || response.contains_key("msg_id") {
                     at.error(
                         key,
                         "`in_reply_to` and `msg_id` change with every response: remove them",
                     );
                 }
-                let answer = pattern(at, key, answer);
-                if let Some((other, _)) = answers.iter().find(|(_, known)| *known == answer) {
+                let response = parse_pattern(at, key, response);
+                if let Some((other, _)) = responses.iter().find(|(_, known)| *known == response) {
                     let error = format!(
                         "this pattern matches the same responses as `{}`: add a field that \
                          distinguishes them, such as granted = true and granted = false",
-                        other.key()
+                        other.as_str()
                     );
                     at.error(key, error);
                 }
-                answers.push((meaning, answer));
+                responses.push((meaning, response));
             }
         }
-        Exchange { invoke, answers }
+        Exchange { invoke, responses }
     }
 }
 
-fn shown(part: &Pattern) -> String {
-    text_of(&part.example(&Known::default()))
+fn example_string(part: &Pattern) -> String {
+    to_plain_string(&part.to_example(&OwnedBindings::default()))
 }
 
-/// A message that clients send.
-pub(super) fn request(at: &mut At<'_, '_>, key: &str, written: &Value) -> Pattern {
-    let request = template(at, key, written);
-    let text = |name| request.field(name).map(shown).unwrap_or_default();
+/// Parses and validates a request template.
+pub(super) fn parse_request(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Pattern {
+    let request = parse_template(at, key, raw);
+    let text = |name| request.field(name).map(example_string).unwrap_or_default();
     if is_http(&request) {
-        only(
+        reject_unknown_fields(
             at,
             key,
             request.fields().map(|(name, _)| name),
@@ -165,7 +175,7 @@ pub(super) fn request(at: &mut At<'_, '_>, key: &str, written: &Value) -> Patter
         if !text("path").starts_with('/') || !text("path").chars().all(|c| c.is_ascii_graphic()) {
             at.error(key, "expected a `path` such as \"/kv/{key}\"");
         }
-    } else if !request.example(&Known::default())["type"].is_string() {
+    } else if !request.to_example(&OwnedBindings::default())["type"].is_string() {
         at.error(key, "a message needs a `type` field with a string value");
     } else if request.field("msg_id").is_some() {
         at.error(key, "Splitbrain sets `msg_id`: remove it");
@@ -173,27 +183,32 @@ pub(super) fn request(at: &mut At<'_, '_>, key: &str, written: &Value) -> Patter
     request
 }
 
-/// Names of headers have no case, and `ok` is a 2xx unless it has a status.
-fn http_answer(at: &mut At<'_, '_>, meaning: Meaning, answer: &mut Map<String, Value>) {
-    only(
+/// Validates an HTTP response pattern and lowercases its header names. An `ok` pattern without a
+/// status matches any 2xx status.
+fn normalize_http_response(
+    at: &mut TableCursor<'_, '_>,
+    meaning: ResponseKind,
+    response: &mut Map<String, Value>,
+) {
+    reject_unknown_fields(
         at,
-        meaning.key(),
-        answer.keys().map(String::as_str),
+        meaning.as_str(),
+        response.keys().map(String::as_str),
         &["status", "headers", "body"],
     );
-    if let Some(Value::Object(headers)) = answer.get_mut("headers") {
+    if let Some(Value::Object(headers)) = response.get_mut("headers") {
         let all = std::mem::take(headers).into_iter();
         headers.extend(all.map(|(name, value)| (name.to_lowercase(), value)));
     }
     match meaning {
-        Meaning::Ok => _ = answer.entry("status").or_insert("{_: 200..299}".into()),
-        Meaning::NotYet => at.error("not_yet", "HTTP clients do not poll: use `info` instead"),
+        ResponseKind::Ok => _ = response.entry("status").or_insert("{_: 200..299}".into()),
+        ResponseKind::NotYet => at.error("not_yet", "HTTP clients do not poll: use `info` instead"),
         _ => {}
     }
 }
 
-fn only<'a>(
-    at: &mut At<'_, '_>,
+fn reject_unknown_fields<'a>(
+    at: &mut TableCursor<'_, '_>,
     key: &str,
     mut names: impl Iterator<Item = &'a str>,
     known: &[&str],
@@ -201,7 +216,7 @@ fn only<'a>(
     if let Some(name) = names.find(|name| !known.contains(name)) {
         at.error(
             key,
-            unknown(&format!("HTTP `{key}` field"), name, known.iter().copied()),
+            unknown_name_message(&format!("HTTP `{key}` field"), name, known.iter().copied()),
         );
     }
 }

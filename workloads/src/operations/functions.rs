@@ -1,14 +1,14 @@
-//! The functions of each model: their arguments and results in histories, and the messages that
-//! they have unless a workload file says otherwise. These are Maelstrom's where it has the model.
+//! The functions of each model, with their history format and default messages. The defaults match
+//! Maelstrom's for the models that it supports.
 
 use checker::ModelKind;
 
-use crate::options::unknown;
+use crate::options::unknown_name_message;
 
-/// A function of a model. The texts are patterns in JSON.
+/// A function of a model, such as `read` or `cas`. All strings except `f` are patterns in JSON.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Function {
-    /// Its name in histories.
+pub(crate) struct ModelFunction {
+    /// The function name recorded in histories.
     pub(crate) f: &'static str,
     /// The argument of an invocation.
     pub(super) argument: &'static str,
@@ -16,20 +16,20 @@ pub(crate) struct Function {
     pub(super) result: &'static str,
     /// The request, without `msg_id`.
     pub(super) invoke: &'static str,
-    /// The answers that mean `ok`: a pattern or a list of them.
+    /// The pattern, or list of patterns, for a successful response.
     pub(super) ok: &'static str,
-    /// The type of `{value}` in an answer.
-    pub(super) shape: Shape,
+    /// The type of `{value}` in a response.
+    pub(super) shape: ValueShape,
 }
 
-/// What an answer has as `{value}`.
+/// The expected type of `{value}` in a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Shape {
+pub(super) enum ValueShape {
     /// Any value.
     Any,
-    /// A list. Programs write an empty one in several ways.
+    /// A list. A missing or null value counts as empty.
     List,
-    /// A whole number, likewise.
+    /// An integer. A missing or null value counts as 0.
     Integer,
 }
 
@@ -38,26 +38,26 @@ const fn function(
     [argument, result]: [&'static str; 2],
     invoke: &'static str,
     ok: &'static str,
-) -> Function {
-    Function {
+) -> ModelFunction {
+    ModelFunction {
         f,
         argument,
         result,
         invoke,
         ok,
-        shape: Shape::Any,
+        shape: ValueShape::Any,
     }
 }
 
-impl Function {
-    const fn of(mut self, shape: Shape) -> Self {
+impl ModelFunction {
+    const fn with_shape(mut self, shape: ValueShape) -> Self {
         self.shape = shape;
         self
     }
 
-    /// The name by which the checker gets an operation that is called `f` in the history. It knows
-    /// `broadcast`, and says so in its sentences.
-    pub(crate) fn judged_as(&self, f: &'static str) -> &'static str {
+    /// Returns the function name to pass to the checker for an operation recorded as `f`. The name
+    /// `broadcast` is kept, because the checker uses it in its messages.
+    pub(crate) fn checker_name(&self, f: &'static str) -> &'static str {
         if (self.f, f) == ("add", "broadcast") {
             f
         } else {
@@ -65,89 +65,96 @@ impl Function {
         }
     }
 
-    /// Whether it shows the state and does not change it.
+    /// Returns whether the function reads the state without changing it.
     pub(super) fn is_read(&self) -> bool {
         matches!(self.f, "read" | "get" | "poll" | "contains")
     }
 
-    /// Whether its answers show anything that can be judged.
-    pub(super) fn is_telling(&self) -> bool {
-        self.is_read() || self.takes_out() || matches!(self.f, "acquire" | "txn")
+    /// Returns whether the function's results reveal state that can be checked.
+    pub(super) fn observes_state(&self) -> bool {
+        self.is_read() || self.is_destructive_read() || matches!(self.f, "acquire" | "txn")
     }
 
-    /// Whether it takes out what is shown, so that in the end it is repeated until nothing comes.
-    pub(super) fn takes_out(&self) -> bool {
+    /// Returns whether the function removes the element that it returns. The final phase repeats
+    /// such a function until it returns nothing.
+    pub(super) fn is_destructive_read(&self) -> bool {
         matches!(self.f, "dequeue" | "pop" | "take")
     }
 }
 
 const VALUE: &str = r#""{value}""#;
-const NOTHING: &str = "null";
-const DONE: &str = "{}";
-const FOUND: &str = r#"{"value":"{value}"}"#;
+const NULL: &str = "null";
+const EMPTY_RESPONSE: &str = "{}";
+const VALUE_RESPONSE: &str = r#"{"value":"{value}"}"#;
 
-const READ: Function = function(
+const READ: ModelFunction = function(
     "read",
-    [NOTHING, VALUE],
+    [NULL, VALUE],
     r#"{"type":"read","key":"{key}"}"#,
     r#"[{"value":"{value}"},{"type":"error","code":20}]"#,
 );
-const WRITE: Function = function(
+const WRITE: ModelFunction = function(
     "write",
     [VALUE, VALUE],
     r#"{"type":"write","key":"{key}","value":"{value}"}"#,
-    DONE,
+    EMPTY_RESPONSE,
 );
-const CAS: Function = function(
+const CAS: ModelFunction = function(
     "cas",
     [r#"["{from}","{to}"]"#; 2],
     r#"{"type":"cas","key":"{key}","from":"{from}","to":"{to}"}"#,
-    DONE,
+    EMPTY_RESPONSE,
 );
-const READ_ALL: Function = function("read", [NOTHING, VALUE], r#"{"type":"read"}"#, FOUND);
+const READ_ALL: ModelFunction =
+    function("read", [NULL, VALUE], r#"{"type":"read"}"#, VALUE_RESPONSE);
 
-/// A function whose argument is a value, with this message.
-const fn with_value(f: &'static str, invoke: &'static str) -> Function {
-    function(f, [VALUE; 2], invoke, DONE)
+/// Defines a function that takes a value and returns nothing.
+const fn update_function(f: &'static str, invoke: &'static str) -> ModelFunction {
+    function(f, [VALUE; 2], invoke, EMPTY_RESPONSE)
 }
 
-/// A function without an argument that answers a value.
-const fn taking(f: &'static str, invoke: &'static str) -> Function {
-    function(f, [NOTHING, VALUE], invoke, FOUND)
+/// Defines a function that takes no argument and returns a value.
+const fn removal_function(f: &'static str, invoke: &'static str) -> ModelFunction {
+    function(f, [NULL, VALUE], invoke, VALUE_RESPONSE)
 }
 
-const KEYED: &[Function] = &[READ, WRITE, CAS];
-const COUNTER: &[Function] = &[
-    with_value("add", r#"{"type":"add","delta":"{value}"}"#),
-    READ_ALL.of(Shape::Integer),
+const KEYED: &[ModelFunction] = &[READ, WRITE, CAS];
+const COUNTER: &[ModelFunction] = &[
+    update_function("add", r#"{"type":"add","delta":"{value}"}"#),
+    READ_ALL.with_shape(ValueShape::Integer),
 ];
-const SET: &[Function] = &[
-    with_value("add", r#"{"type":"add","element":"{value}"}"#),
-    READ_ALL.of(Shape::List),
-    with_value("remove", r#"{"type":"remove","element":"{value}"}"#),
+const SET: &[ModelFunction] = &[
+    update_function("add", r#"{"type":"add","element":"{value}"}"#),
+    READ_ALL.with_shape(ValueShape::List),
+    update_function("remove", r#"{"type":"remove","element":"{value}"}"#),
 ];
-const QUEUE: &[Function] = &[
-    with_value("enqueue", r#"{"type":"enqueue","value":"{value}"}"#),
-    taking("dequeue", r#"{"type":"dequeue"}"#),
+const QUEUE: &[ModelFunction] = &[
+    update_function("enqueue", r#"{"type":"enqueue","value":"{value}"}"#),
+    removal_function("dequeue", r#"{"type":"dequeue"}"#),
 ];
-const STACK: &[Function] = &[
-    with_value("push", r#"{"type":"push","value":"{value}"}"#),
-    taking("pop", r#"{"type":"pop"}"#),
+const STACK: &[ModelFunction] = &[
+    update_function("push", r#"{"type":"push","value":"{value}"}"#),
+    removal_function("pop", r#"{"type":"pop"}"#),
 ];
-const PRIORITY_QUEUE: &[Function] = &[
-    with_value("insert", r#"{"type":"insert","value":"{value}"}"#),
-    taking("take", r#"{"type":"take"}"#),
+const PRIORITY_QUEUE: &[ModelFunction] = &[
+    update_function("insert", r#"{"type":"insert","value":"{value}"}"#),
+    removal_function("take", r#"{"type":"take"}"#),
 ];
-const MUTEX: &[Function] = &[
+const MUTEX: &[ModelFunction] = &[
     function(
         "acquire",
-        [NOTHING, r#""{token}""#],
+        [NULL, r#""{token}""#],
         r#"{"type":"acquire"}"#,
-        DONE,
+        EMPTY_RESPONSE,
     ),
-    function("release", [NOTHING; 2], r#"{"type":"release"}"#, DONE),
+    function(
+        "release",
+        [NULL; 2],
+        r#"{"type":"release"}"#,
+        EMPTY_RESPONSE,
+    ),
 ];
-const LOG: &[Function] = &[
+const LOG: &[ModelFunction] = &[
     function(
         "append",
         [VALUE, r#""{offset}""#],
@@ -158,33 +165,38 @@ const LOG: &[Function] = &[
         "poll",
         [r#""{offset}""#, VALUE],
         r#"{"type":"poll","offset":"{offset}"}"#,
-        FOUND,
+        VALUE_RESPONSE,
     ),
 ];
-const TEXT: &[Function] = &[
-    with_value("put", r#"{"type":"put","key":"{key}","value":"{value}"}"#),
-    with_value(
+const TEXT: &[ModelFunction] = &[
+    update_function("put", r#"{"type":"put","key":"{key}","value":"{value}"}"#),
+    update_function(
         "append",
         r#"{"type":"append","key":"{key}","value":"{value}"}"#,
     ),
     function(
         "get",
-        [NOTHING, VALUE],
+        [NULL, VALUE],
         r#"{"type":"get","key":"{key}"}"#,
         r#"[{"value":"{value}"},{"type":"error","code":20}]"#,
     ),
 ];
-const STAMPED: &str = r#"["{value}","{ts}"]"#;
-const LAST_WRITER: &[Function] = &[
-    function("write", [STAMPED; 2], WRITE.invoke, r#"{"ts":"{ts}"}"#),
+const VALUE_WITH_TS: &str = r#"["{value}","{ts}"]"#;
+const LWW_REGISTER: &[ModelFunction] = &[
+    function(
+        "write",
+        [VALUE_WITH_TS; 2],
+        WRITE.invoke,
+        r#"{"ts":"{ts}"}"#,
+    ),
     function(
         "read",
-        [NOTHING, STAMPED],
+        [NULL, VALUE_WITH_TS],
         READ.invoke,
         r#"[{"value":"{value}","ts":"{ts}"},{"type":"error","code":20}]"#,
     ),
 ];
-const MULTI_VALUE: &[Function] = &[
+const MV_REGISTER: &[ModelFunction] = &[
     function(
         "write",
         [r#"["{value}","{clock}"]"#; 2],
@@ -193,44 +205,45 @@ const MULTI_VALUE: &[Function] = &[
     ),
     function(
         "read",
-        [NOTHING, r#"[["{value*}","{clock*}"]]"#],
+        [NULL, r#"[["{value*}","{clock*}"]]"#],
         READ.invoke,
         r#"{"values":[{"value":"{value*}","clock":"{clock*}"}]}"#,
     ),
 ];
 
-/// Transactions are drawn whole, by clients of their own; these messages are examples.
-const LIST_APPEND: &[Function] = &[function(
+/// Transactions have their own generator, so these messages are only examples.
+const LIST_APPEND: &[ModelFunction] = &[function(
     "txn",
     [VALUE; 2],
     r#"{"type":"txn","txn":[["r",8,null],["append",9,"{value}"],["r",9,null]]}"#,
     r#"{"txn":[["r",8,null],["append",9,"{value}"],["r",9,[3,"{value}"]]]}"#,
 )];
-const RW_REGISTER: &[Function] = &[function(
+const RW_REGISTER: &[ModelFunction] = &[function(
     "txn",
     [VALUE; 2],
     r#"{"type":"txn","txn":[["r",9,null],["w",9,"{value}"]]}"#,
     r#"{"txn":[["r",9,3],["w",9,"{value}"]]}"#,
 )];
 
-/// The function of a model by a name that the checker knows for it.
+/// Looks up the function `f` of `model`.
 ///
 /// # Errors
-/// A sentence with the nearest names.
-pub(super) fn function_named(model: ModelKind, f: &str) -> Result<Function, String> {
+///
+/// Returns a message that suggests similar names if the model has no such function.
+pub(super) fn find_function(model: ModelKind, f: &str) -> Result<ModelFunction, String> {
     let f = if (model, f) == (ModelKind::GSet, "broadcast") {
         "add"
     } else {
         f
     };
-    let all = functions(model).iter().copied();
-    let what = format!("{} function", model.word());
+    let all = model_functions(model).iter().copied();
+    let noun = format!("{} function", model.as_str());
     let found = all.clone().find(|function| function.f == f);
-    found.ok_or_else(|| unknown(&what, f, all.map(|function| function.f)))
+    found.ok_or_else(|| unknown_name_message(&noun, f, all.map(|function| function.f)))
 }
 
-/// The functions of a model; none if its clients need code of their own.
-pub(super) fn functions(model: ModelKind) -> &'static [Function] {
+/// Returns the functions of `model`. The list is empty if the model needs a custom generator.
+pub(super) fn model_functions(model: ModelKind) -> &'static [ModelFunction] {
     match model {
         ModelKind::Register => &KEYED[..2],
         ModelKind::CasRegister | ModelKind::Kv => KEYED,
@@ -243,8 +256,8 @@ pub(super) fn functions(model: ModelKind) -> &'static [Function] {
         ModelKind::Mutex | ModelKind::Semaphore | ModelKind::CountingSemaphore => MUTEX,
         ModelKind::Log => LOG,
         ModelKind::Text => TEXT,
-        ModelKind::LwwRegister => LAST_WRITER,
-        ModelKind::MvRegister => MULTI_VALUE,
+        ModelKind::LwwRegister => LWW_REGISTER,
+        ModelKind::MvRegister => MV_REGISTER,
         ModelKind::ListAppend => LIST_APPEND,
         ModelKind::RwRegister => RW_REGISTER,
         ModelKind::Deque | ModelKind::ReentrantMutex => &[],
@@ -258,9 +271,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_texts_are_json_and_reads_come_with_updates() {
+    fn patterns_are_valid_json_and_models_are_observable() {
         for model in ModelKind::ALL {
-            let all = functions(model);
+            let all = model_functions(model);
             for function in all {
                 for text in [
                     function.argument,
@@ -272,7 +285,7 @@ mod tests {
                 }
             }
             assert_eq!(
-                all.iter().any(Function::is_telling),
+                all.iter().any(ModelFunction::observes_state),
                 !all.is_empty(),
                 "{model:?}"
             );

@@ -1,9 +1,11 @@
-//! Operations as data: requests from templates, and answers by patterns.
+//! Declarative client operations. Requests are built from templates, and responses are matched
+//! against patterns.
 //!
-//! - `written`, `read`, `variables`: what a file says, and what is wrong with it.
-//! - `functions`: what follows from the model; `draws`: where variables come from.
-//! - `definition`, `exchange`: the result; `examples`: it for people.
-//! - `clients`, `replies`: the generator that invokes them.
+//! - `raw`, `parse` and `variables` deserialize and validate the operations of a workload file.
+//! - `functions` has the default messages of each model, and `sources` generates variable values.
+//! - `definition` and `exchange` hold the validated operations, and `examples` renders them for
+//!   documentation.
+//! - `clients` invokes the operations, and `replies` interprets the responses.
 
 mod clients;
 mod definition;
@@ -18,9 +20,9 @@ mod tests;
 mod variables;
 mod written;
 
-pub(crate) use clients::Clients;
-pub use definition::Required;
+pub(crate) use clients::TemplateGenerator;
+pub use definition::RequiredOp;
 pub(crate) use definition::{OpDef, Operations};
-pub use examples::Rpc;
-pub(crate) use exchange::{Exchange, Meaning, WrittenExchange};
-pub(crate) use written::{Common, WrittenOp};
+pub use examples::RpcExample;
+pub(crate) use exchange::{Exchange, RawExchange, ResponseKind};
+pub(crate) use written::{RawOp, RawOpSettings};

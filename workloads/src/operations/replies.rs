@@ -1,117 +1,135 @@
-//! The answers of nodes, read as plain programs write them.
+//! Interprets node responses, tolerating the omitted and null fields that common JSON libraries
+//! produce.
 
-use checker::{ModelKind, integer};
+use checker::{ModelKind, json_integer};
 use protocol::Reply;
 use serde_json::Value;
 
 use super::definition::OpDef;
-use super::exchange::Meaning;
-use super::functions::Shape;
-use crate::pattern::{Known, Pattern};
+use super::exchange::ResponseKind;
+use super::functions::ValueShape;
+use crate::pattern::{OwnedBindings, Pattern};
 
 impl OpDef {
-    /// What an answer means and tells; none if it is an error that the file does not name.
+    /// Classifies a response and captures its variables. Returns `None` for an error response that
+    /// no pattern matches.
     ///
     /// # Errors
-    /// What was expected instead, to be read after "expected ".
-    pub(super) fn understand(
+    ///
+    /// If the response is malformed, returns a description of a valid one, phrased to follow
+    /// "expected".
+    pub(super) fn match_response(
         &'static self,
         reply: &Reply,
-        known: &Known,
-    ) -> Result<Option<(Meaning, Known)>, String> {
+        bindings: &OwnedBindings,
+    ) -> Result<Option<(ResponseKind, OwnedBindings)>, String> {
         let mut body = Value::Object(reply.body.clone());
-        let answers = self.exchange.answers.iter().map(|(_, answer)| answer);
-        let meant = answers.filter(|answer| answer.kind() == Some(reply.kind()));
-        // Of several answers of one type each may have fields of its own.
-        let is_only = meant.clone().count() == 1;
-        let mut found = (!is_only)
-            .then(|| self.exchange.understand(&body, known))
+        let patterns = self.exchange.responses.iter().map(|(_, answer)| answer);
+        let candidates = patterns.filter(|answer| answer.message_type() == Some(reply.kind()));
+        // If several patterns share a type, each may require different fields. Try them before
+        // filling in defaults.
+        let is_unambiguous = candidates.clone().count() == 1;
+        let mut found = (!is_unambiguous)
+            .then(|| self.exchange.match_response(&body, bindings))
             .flatten();
         if found.is_none() {
-            for (name, field) in meant.clone().flat_map(Pattern::fields) {
-                let empty = self.empty(name, field, reply, known)?;
+            for (name, field) in candidates.clone().flat_map(Pattern::fields) {
+                let empty = self.field_default(name, field, reply, bindings)?;
                 if let Some(empty) = empty.filter(|_| body[name].is_null()) {
                     body[name] = empty;
                 }
             }
-            found = self.exchange.understand(&body, known);
+            found = self.exchange.match_response(&body, bindings);
         }
-        if let Some((_, told)) = &mut found {
-            told.restore_numbers(&self.variables.numbers_in_texts);
+        if let Some((_, captured)) = &mut found {
+            captured.restore_numbers(&self.variables.numbers_in_strings);
         } else if reply.error_code().is_none() {
-            return Err(self.expected(&meant.collect::<Vec<_>>(), &body, known));
+            return Err(self.describe_expected(&candidates.collect::<Vec<_>>(), &body, bindings));
         }
         Ok(found)
     }
 
-    /// The value for which a field may be left out or null: some languages write no empty values.
-    fn empty(
+    /// Returns the value to assume for a missing or null field. Some languages omit empty values
+    /// from JSON.
+    fn field_default(
         &self,
         name: &'static str,
         field: &Pattern,
         reply: &Reply,
-        known: &Known,
+        bindings: &OwnedBindings,
     ) -> Result<Option<Value>, String> {
         let shape = match field {
             Pattern::Variable(variable) if variable.name == "value" => self.shape(),
-            Pattern::Element(_) => Shape::List,
-            _ => Shape::Any,
+            Pattern::Element(_) => ValueShape::List,
+            _ => ValueShape::Any,
         };
-        let is_echo = self.function.is_none() && known.value("value") == "";
+        let is_echo = self.function.is_none() && bindings.get_or_null("value") == "";
         Ok(match (shape, field) {
-            (Shape::List, _) => Some(reply.list(name).map(|_| Value::Array(Vec::new()))?),
-            (Shape::Integer, _) => Some(reply.whole(name, integer).map(|_| 0.into())?),
+            (ValueShape::List, _) => Some(reply.get_list(name).map(|_| Value::Array(Vec::new()))?),
+            (ValueShape::Integer, _) => {
+                Some(reply.get_integer(name, json_integer).map(|_| 0.into())?)
+            }
             _ if reply.get(name).is_some() => None,
-            (_, Pattern::Is(Value::Bool(false))) => Some(false.into()),
+            (_, Pattern::Literal(Value::Bool(false))) => Some(false.into()),
             (_, Pattern::Variable(_)) if is_echo => Some("".into()),
             _ => None,
         })
     }
 
-    /// What an answer should have been, given the patterns of its type.
-    fn expected(&self, meant: &[&Pattern], body: &Value, known: &Known) -> String {
-        let wrong = |only: &Pattern| {
-            only.compare(body, known)
+    /// Describes the expected response, given the patterns that share the actual response's type.
+    fn describe_expected(
+        &self,
+        candidates: &[&Pattern],
+        body: &Value,
+        bindings: &OwnedBindings,
+    ) -> String {
+        let first_mismatch = |only: &Pattern| {
+            only.compare(body, bindings)
                 .into_iter()
-                .find(|field| !field.fits)
+                .find(|field| !field.is_match)
         };
-        match meant {
+        match candidates {
             [] => format!("an answer of type `{}`", self.exchange.reply_kind()),
-            [only] if let Some(field) = wrong(only) => match field.got {
+            [only] if let Some(field) = first_mismatch(only) => match field.actual {
                 None => format!("a field `{}`", field.path),
                 Some(_) => format!("{} in `{}`", field.expected, field.path),
             },
-            _ => meant
+            _ => candidates
                 .iter()
-                .map(|answer| answer.shown(known))
+                .map(|answer| answer.to_display_string(bindings))
                 .collect::<Vec<_>>()
                 .join(" or "),
         }
     }
 
-    /// The value of its completion.
+    /// Returns the value to record for the operation's completion.
     ///
     /// # Errors
-    /// What was expected instead.
-    pub(super) fn completion(&self, told: &Known, node_ids: &[String]) -> Result<Value, String> {
-        let mut result = self.result.fill(told);
+    ///
+    /// Returns a description of the expected type if the value has a different one.
+    pub(super) fn completion_value(
+        &self,
+        bindings: &OwnedBindings,
+        node_ids: &[String],
+    ) -> Result<Value, String> {
+        let mut result = self.result.fill(bindings);
         match (self.model, self.shape(), &mut result) {
             (Some(ModelKind::LwwRegister | ModelKind::MvRegister), ..)
-                if told.value("value").is_null() =>
+                if bindings.get_or_null("value").is_null() =>
             {
                 result = Value::Null;
             }
             (Some(ModelKind::MvRegister), _, Value::Array(all)) if self.is_read_only => {
                 all.iter_mut()
-                    .for_each(|version| list_clock(version, node_ids));
+                    .for_each(|version| normalize_clock(version, node_ids));
             }
-            (Some(ModelKind::MvRegister), _, version) => list_clock(version, node_ids),
-            (_, Shape::List, Value::Null) => result = Value::Array(Vec::new()),
-            (_, Shape::Integer, Value::Null) => result = 0.into(),
-            (_, Shape::List, value) if !value.is_array() => {
+            (Some(ModelKind::MvRegister), _, version) => normalize_clock(version, node_ids),
+            (_, ValueShape::List, Value::Null) => result = Value::Array(Vec::new()),
+            (_, ValueShape::Integer, Value::Null) => result = 0.into(),
+            (_, ValueShape::List, value) if !value.is_array() => {
                 return Err("a list of values".to_owned());
             }
-            (_, Shape::Integer, value) if integer(value).is_none() => {
+            (_, ValueShape::Integer, value) if json_integer(value).is_none() => {
                 return Err("a whole number".to_owned());
             }
             _ => {}
@@ -120,8 +138,8 @@ impl OpDef {
     }
 }
 
-/// Histories have vector clocks as lists; nodes may write them as maps by their names.
-fn list_clock(version: &mut Value, node_ids: &[String]) {
+/// Converts a vector clock that is keyed by node ID into the list form that histories use.
+fn normalize_clock(version: &mut Value, node_ids: &[String]) {
     if let Some(Value::Object(clock)) = version.get(1)
         && clock.keys().all(|name| node_ids.contains(name))
     {

@@ -1,99 +1,104 @@
-//! What clients ask, and how they read answers.
+//! Tests for request generation and response matching.
 
 use std::collections::BTreeSet;
 
 use protocol::{Body, Reply};
 use serde_json::{Value, json};
 
-use crate::random::{Seed, Stream};
-use crate::{Answer, ClientView, Generator, Op, RunOptions, Setup, workload_by_name};
+use crate::random::{RandomStream, Seed};
+use crate::{
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunOptions, RunSetup, workload_by_name,
+};
 
-fn clients_of(workload: &str, setup: &Setup<'_>) -> Box<dyn Generator> {
+fn new_generator(workload: &str, setup: &RunSetup<'_>) -> Box<dyn Generator> {
     workload_by_name(workload)
-        .expect("built in")
+        .expect("the workload is built in")
         .generator(setup)
 }
 
 #[test]
-fn clients_never_give_the_same_value_and_draw_alone() {
+fn clients_generate_unique_values_independently() {
     let options = RunOptions {
         node_count: 3,
         ..RunOptions::default()
     };
     let node_ids = options.node_ids();
-    let setup = Setup {
+    let setup = RunSetup {
         options: &options,
         node_ids: &node_ids,
     };
-    let values_of = |slots: &[usize]| -> Vec<(usize, Value)> {
-        let mut clients = clients_of("broadcast", &setup);
-        let mut streams: Vec<Stream> = (0..3).map(|s| Seed(1).stream(&s.to_string())).collect();
-        let drawn = slots.iter().filter_map(|slot| {
-            let process = ClientView {
+    let generate_values = |slots: &[usize]| -> Vec<(usize, Value)> {
+        let mut clients = new_generator("broadcast", &setup);
+        let mut streams: Vec<RandomStream> =
+            (0..3).map(|s| Seed(1).stream(&s.to_string())).collect();
+        let generated = slots.iter().filter_map(|slot| {
+            let process = ClientContext {
                 slot: *slot,
                 node: *slot,
-                nodes_talk: false,
+                nodes_communicate: false,
             };
             Some((*slot, clients.next(process, &mut streams[*slot])?.value))
         });
-        drawn.filter(|(_, value)| value.is_number()).collect()
+        generated.filter(|(_, value)| value.is_number()).collect()
     };
-    let together = values_of(&[0, 1, 2].repeat(50));
+    let together = generate_values(&[0, 1, 2].repeat(50));
     let different: BTreeSet<String> = together.iter().map(|(_, v)| v.to_string()).collect();
     assert_eq!(different.len(), together.len());
     let mut among_others = together;
     among_others.retain(|(slot, _)| *slot == 1);
-    assert_eq!(values_of(&[1].repeat(50)), among_others);
+    assert_eq!(generate_values(&[1].repeat(50)), among_others);
 }
 
 #[test]
-fn every_node_is_told_all_neighbours() {
+fn setup_sends_full_topology() {
     let options = RunOptions {
         node_count: 5,
         ..RunOptions::default()
     };
     let node_ids = options.node_ids();
-    let setup = Setup {
+    let setup = RunSetup {
         options: &options,
         node_ids: &node_ids,
     };
-    let (request, reply_kind) = clients_of("broadcast", &setup).setup(3).remove(0);
+    let (request, reply_kind) = new_generator("broadcast", &setup)
+        .setup_requests(3)
+        .remove(0);
     assert_eq!(reply_kind, "topology_ok");
     assert_eq!(request.body["topology"]["n1"], json!(["n0", "n2", "n4"]));
 }
 
-/// The operations of a client of `lin-kv`, each answered with this body if it reads.
-fn asked(answer: &Value) -> Vec<(Op, Answer)> {
+/// Runs 100 operations of one `lin-kv` client, responding to every read with `read_response`.
+fn run_lin_kv_client(read_response: &Value) -> Vec<(GeneratedOp, OpOutcome)> {
     let options = RunOptions::default();
     let node_ids = options.node_ids();
-    let setup = Setup {
+    let setup = RunSetup {
         options: &options,
         node_ids: &node_ids,
     };
-    let mut clients = clients_of("lin-kv", &setup);
+    let mut clients = new_generator("lin-kv", &setup);
     let mut random = Seed(3).stream("client");
-    let process = ClientView {
+    let process = ClientContext {
         slot: 0,
         node: 0,
-        nodes_talk: false,
+        nodes_communicate: false,
     };
-    let turn = |_| {
+    let step = |_| {
         let op = clients.next(process, &mut random)?;
         let read = op
             .is_read_only
-            .then(|| answer.as_object().cloned())
+            .then(|| read_response.as_object().cloned())
             .flatten();
         let body = read.unwrap_or_else(|| Body::from_iter([("type".into(), op.reply_kind.into())]));
-        let answer = clients.answer(process, &op, &Reply::new(body));
+        let answer = clients.interpret_response(process, &op, &Reply::new(body));
         Some((op, answer))
     };
-    (0..200).filter_map(turn).take(100).collect()
+    (0..200).filter_map(step).take(100).collect()
 }
 
 #[test]
-fn a_store_is_read_written_and_compared() {
+fn lin_kv_generates_reads_writes_and_cas() {
     let found = json!({"type": "read_ok", "value": 5});
-    let all = asked(&found);
+    let all = run_lin_kv_client(&found);
     assert_eq!(all.len(), 100);
     for (op, answer) in &all {
         let body = Value::from(op.request.body.clone());
@@ -113,34 +118,37 @@ fn a_store_is_read_written_and_compared() {
             }
             other => panic!("no such function: {other}"),
         };
-        assert_eq!((&body, answer), (&expected, &Answer::Ok(result)));
+        assert_eq!((&body, answer), (&expected, &OpOutcome::Ok(result)));
     }
     let compared = all
         .iter()
         .filter(|(op, _)| op.f == "cas" && op.value[0] == 5);
-    assert!(compared.count() > 5, "many compare with what was read");
+    assert!(
+        compared.count() > 5,
+        "CAS should often expect the value that was read"
+    );
 }
 
 #[test]
-fn a_key_that_does_not_exist_holds_null() {
+fn missing_key_reads_as_null() {
     let missing = json!({"type": "error", "code": 20, "text": "no such key"});
-    for (op, answer) in asked(&missing) {
+    for (op, answer) in run_lin_kv_client(&missing) {
         assert!(
-            !op.is_read_only || answer == Answer::Ok(Value::Null),
+            !op.is_read_only || answer == OpOutcome::Ok(Value::Null),
             "{answer:?}"
         );
     }
 }
 
-/// The first operation of a file's client.
-fn first_of(text: &str) -> (Box<dyn Generator>, ClientView, Op) {
+/// Loads a workload file and generates the first operation of its first client.
+fn first_op(text: &str) -> (Box<dyn Generator>, ClientContext, GeneratedOp) {
     let workload = crate::load_workload("my.toml", text).expect("a workload");
     let (options, node_ids) = (&workload.options, &workload.options.node_ids());
-    let mut clients = workload.generator(&Setup { options, node_ids });
-    let view = ClientView {
+    let mut clients = workload.generator(&RunSetup { options, node_ids });
+    let view = ClientContext {
         slot: 0,
         node: 0,
-        nodes_talk: false,
+        nodes_communicate: false,
     };
     let op = clients
         .next(view, &mut Seed(1).stream("client"))
@@ -153,26 +161,26 @@ fn reply(body: &Value) -> Reply {
 }
 
 #[test]
-fn a_number_keeps_its_type_inside_a_text() {
-    let (mut clients, view, op) = first_of(
+fn number_embedded_in_string_is_captured_as_number() {
+    let (mut clients, view, op) = first_op(
         "workload = { model = 'g-set', level = 'eventual' }\n\
          op.add = { share = 0, invoke = { type = 'add', name = 'slot-{value}' } }\n\
          op.other = { model = 'none', ok = { name = 'slot-{value}' } }\n\
          op.read = { share = 0 }",
     );
-    let answer = clients.answer(
+    let answer = clients.interpret_response(
         view,
         &op,
         &reply(&json!({"type": "other_ok", "name": "slot-7"})),
     );
-    assert_eq!(answer, Answer::Ok(json!(7)));
+    assert_eq!(answer, OpOutcome::Ok(json!(7)));
 }
 
 #[test]
-fn a_poll_knows_what_the_answer_before_told() {
-    let (mut clients, view, _) = first_of(
+fn poll_uses_variables_from_previous_response() {
+    let (mut clients, view, _) = first_op(
         "[op.start]\nnot_yet = { job = '{job}' }\npoll = { type = 'ask', job = '{job}' }\nok = { type = 'done' }",
     );
-    let again = clients.ask_again(view, &reply(&json!({"type": "start_ok", "job": 9})));
-    assert_eq!(again, Some(protocol::Request::new("ask").with("job", 9)));
+    let poll = clients.follow_up_request(view, &reply(&json!({"type": "start_ok", "job": 9})));
+    assert_eq!(poll, Some(protocol::Request::new("ask").with("job", 9)));
 }

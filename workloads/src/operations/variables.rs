@@ -1,44 +1,48 @@
-//! Every variable of an operation comes from somewhere, and the model gets what it needs.
+//! Resolves the source of every variable, and checks that each operation provides the values that
+//! its model needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::definition::{GIVEN, OpDef, Variables};
-use super::draws::{Source, shown_as};
-use super::exchange::Meaning;
-use super::written::WrittenOp;
-use crate::pattern::written::check_operands;
-use crate::pattern::{Name, Pattern};
-use crate::toml_file::{At, TomlFile};
+use super::definition::{BUILTIN_VARIABLES, OpDef, Variables};
+use super::draws::{ValueSource, canonical_name};
+use super::exchange::ResponseKind;
+use super::written::RawOp;
+use crate::pattern::written::validate_operands;
+use crate::pattern::{Pattern, VarName};
+use crate::toml_file::{TableCursor, TomlFile};
 
-type Sources = BTreeMap<String, Source>;
+type Sources = BTreeMap<String, ValueSource>;
 
-/// Finds the source of each variable.
+/// Assigns a value source to each variable of each operation, and reports undefined or unused
+/// variables.
 pub(super) fn resolve(
     file: &mut TomlFile<'_>,
-    written: &[(&str, &WrittenOp)],
-    draws: &BTreeMap<String, Value>,
+    raw: &[(&str, &RawOp)],
+    raw_sources: &BTreeMap<String, Value>,
     ops: &mut [OpDef],
 ) {
-    let of_file = sources(&mut file.at("draw"), draws);
-    let chain = |op: &usize| std::iter::successors(ops[*op].after, |op| ops[*op].after).count();
+    let file_sources = parse_sources(&mut file.cursor("draw"), raw_sources);
+    let depth = |op: &usize| std::iter::successors(ops[*op].after, |op| ops[*op].after).count();
     let mut order: Vec<usize> = (0..ops.len()).collect();
-    order.sort_by_key(chain);
-    for number in order {
-        let (op, written) = (&ops[number], written[number].1);
-        let at = &mut file.at(&format!("op.{}.draw", op.name));
-        let own = sources(at, &written.draw);
+    order.sort_by_key(depth);
+    for index in order {
+        let (op, raw) = (&ops[index], raw[index].1);
+        let at = &mut file.cursor(&format!("op.{}.draw", op.name));
+        let own = parse_sources(at, &raw.draw);
         let before = std::iter::successors(op.after, |op| ops[*op].after);
-        let before = before.flat_map(|before| ops[before].learnt()).collect();
-        let variables = op.variables(&own, &of_file, &before);
+        let before = before
+            .flat_map(|before| ops[before].bound_variables())
+            .collect();
+        let variables = op.resolve_variables(&own, &file_sources, &before);
         for name in own
             .keys()
             .filter(|name| variables.sources.iter().all(|one| one.0 != *name))
         {
             at.error(
                 name,
-                match GIVEN.contains(&name.as_str()) {
+                match BUILTIN_VARIABLES.contains(&name.as_str()) {
                     true => {
                         format!("{{{name}}} is reserved by Splitbrain: rename this variable")
                     }
@@ -48,39 +52,44 @@ pub(super) fn resolve(
                 },
             );
         }
-        ops[number].variables = variables;
+        ops[index].variables = variables;
     }
     let sources = || ops.iter().flat_map(|op| &op.variables.sources);
-    let drawn = |is_meant: fn(&Source) -> bool| -> BTreeSet<Name> {
+    let names_where = |predicate: fn(&ValueSource) -> bool| -> BTreeSet<VarName> {
         sources()
-            .filter(|one| is_meant(&one.1))
-            .map(|one| shown_as(one.0))
+            .filter(|one| predicate(&one.1))
+            .map(|one| canonical_name(one.0))
             .collect()
     };
-    let numbers = drawn(Source::is_number);
-    let mut available = drawn(|source| !matches!(source, Source::Seen | Source::Before));
+    let numbers = names_where(ValueSource::is_number);
+    let mut available =
+        names_where(|source| !matches!(source, ValueSource::Seen | ValueSource::Inherited));
     available.extend(
-        ops.iter()
-            .flat_map(|op| &op.exchange.told(Meaning::Ok) - &op.filled()),
+        ops.iter().flat_map(|op| {
+            &op.exchange.response_variables(ResponseKind::Ok) - &op.input_variables()
+        }),
     );
     for op in ops {
-        let in_texts = op.exchange.saying(Meaning::Ok).flat_map(Pattern::in_texts);
-        op.variables.numbers_in_texts = &in_texts.collect() & &numbers;
-        op.check(&mut file.at(&format!("op.{}", op.name)), &available);
+        let in_strings = op
+            .exchange
+            .patterns(ResponseKind::Ok)
+            .flat_map(Pattern::interpolated_variables);
+        op.variables.numbers_in_strings = &in_strings.collect() & &numbers;
+        op.validate_variables(&mut file.cursor(&format!("op.{}", op.name)), &available);
     }
 }
 
-fn sources(at: &mut At<'_, '_>, written: &BTreeMap<String, Value>) -> Sources {
-    let read = written.iter().map(|(name, source)| {
-        let source = Source::of(source).map_err(|error| at.error(name, error));
-        (name.clone(), source.unwrap_or(Source::Number))
+fn parse_sources(at: &mut TableCursor<'_, '_>, raw: &BTreeMap<String, Value>) -> Sources {
+    let read = raw.iter().map(|(name, source)| {
+        let source = ValueSource::from_json(source).map_err(|error| at.error(name, error));
+        (name.clone(), source.unwrap_or(ValueSource::Number))
     });
     read.collect()
 }
 
 impl OpDef {
-    /// The variables that a client fills in.
-    fn filled(&self) -> BTreeSet<Name> {
+    /// Returns the variables that the client fills in.
+    fn input_variables(&self) -> BTreeSet<VarName> {
         self.variables
             .sources
             .iter()
@@ -88,66 +97,78 @@ impl OpDef {
             .collect()
     }
 
-    /// The variables that a client knows when it has gone well.
-    fn learnt(&self) -> BTreeSet<Name> {
-        &self.filled() | &self.exchange.told(Meaning::Ok)
+    /// Returns the variables that are bound after the operation succeeds.
+    fn bound_variables(&self) -> BTreeSet<VarName> {
+        &self.input_variables() | &self.exchange.response_variables(ResponseKind::Ok)
     }
 
-    fn variables(&self, own: &Sources, of_file: &Sources, before: &BTreeSet<Name>) -> Variables {
+    fn resolve_variables(
+        &self,
+        own: &Sources,
+        file_sources: &Sources,
+        inherited: &BTreeSet<VarName>,
+    ) -> Variables {
         let polled = self
             .poll
             .iter()
             .flat_map(Pattern::variables)
             .collect::<BTreeSet<_>>();
-        let mut names =
-            &self.exchange.invoke.variables() | &(&polled - &self.exchange.told(Meaning::NotYet));
-        let answered = self
+        let mut names = &self.exchange.invoke.variables()
+            | &(&polled - &self.exchange.response_variables(ResponseKind::NotYet));
+        let in_responses = self
             .exchange
-            .answers
+            .responses
             .iter()
             .flat_map(|(_, answer)| answer.variables());
-        let answered: BTreeSet<Name> = answered.collect();
-        // What the model needs may be in no request: an amount that is always 1, or the key in an
-        // answer that tells all keys.
+        let in_responses: BTreeSet<VarName> = in_responses.collect();
+        // The model may need a variable that is not in the request, such as a constant amount, or
+        // the key when a response lists all keys.
         if self.function.is_some() {
-            let is_said = |name: &Name| {
+            let has_source = |name: &VarName| {
                 own.contains_key(*name)
-                    || of_file.contains_key(*name)
-                    || before.contains(shown_as(name))
+                    || file_sources.contains_key(*name)
+                    || inherited.contains(canonical_name(name))
             };
             names.extend(
-                (&self.argument.variables() - &answered)
+                (&self.argument.variables() - &in_responses)
                     .into_iter()
-                    .filter(is_said),
+                    .filter(has_source),
             );
-            let has_key =
-                own.contains_key("key") || before.contains("key") || answered.contains("key");
+            let has_key = own.contains_key("key")
+                || inherited.contains("key")
+                || in_responses.contains("key");
             names.extend(has_key.then_some("key"));
         }
-        let source = |name: Name| match (own.get(name), of_file.get(name)) {
-            (None, _) if before.contains(name) || name == "from" && before.contains("value") => {
-                Source::Before
+        let source = |name: VarName| match (own.get(name), file_sources.get(name)) {
+            (None, _)
+                if inherited.contains(name) || name == "from" && inherited.contains("value") =>
+            {
+                ValueSource::Inherited
             }
             (Some(source), _) | (None, Some(source)) => source.clone(),
-            (None, None) => Source::usual(self.model, self.is("remove"), name),
+            (None, None) => ValueSource::default_for(self.model, self.is_function("remove"), name),
         };
-        let drawn = names.iter().filter(|name| !GIVEN.contains(name));
-        let mut sources: Vec<(Name, Source)> = drawn.map(|name| (*name, source(name))).collect();
+        let sampled = names
+            .iter()
+            .filter(|name| !BUILTIN_VARIABLES.contains(name));
+        let mut sources: Vec<(VarName, ValueSource)> =
+            sampled.map(|name| (*name, source(name))).collect();
         sources.sort_by_key(|(name, _)| *name != "key");
-        let given = GIVEN
+        let given = BUILTIN_VARIABLES
             .into_iter()
-            .filter(|name| names.contains(name) || answered.contains(name));
+            .filter(|name| names.contains(name) || in_responses.contains(name));
         Variables {
             sources,
-            given: given.collect(),
+            builtins: given.collect(),
             ..Variables::default()
         }
     }
 
-    /// `available` are the variables that some operation draws or is told.
-    fn check(&self, at: &mut At<'_, '_>, available: &BTreeSet<Name>) {
+    /// Validates the operation's variables. `available` holds the variables that some operation
+    /// generates or captures.
+    fn validate_variables(&self, at: &mut TableCursor<'_, '_>, available: &BTreeSet<VarName>) {
         for (name, source) in &self.variables.sources {
-            if *source == Source::Seen && !available.contains(shown_as(name)) {
+            if *source == ValueSource::Seen && !available.contains(canonical_name(name)) {
                 let error = format!(
                     "{{{name}}} is undefined: add draw.{name} = \"int\", or capture it from a \
                      response"
@@ -155,10 +176,10 @@ impl OpDef {
                 at.error("invoke", error);
             }
         }
-        for (meaning, answer) in &self.exchange.answers {
-            check_operands(at, meaning.key(), answer, &mut self.filled());
+        for (meaning, response) in &self.exchange.responses {
+            validate_operands(at, meaning.as_str(), response, &mut self.input_variables());
         }
-        // A text that is the name of a variable was most likely meant to be one.
+        // A string literal that equals a variable's name is probably missing its braces.
         for (field, value) in self
             .exchange
             .invoke
@@ -172,14 +193,14 @@ impl OpDef {
                     "`{field}` is the literal string \"{word}\": use \"{{{word}}}\" to substitute \
                      the variable"
                 );
-                at.error_in("invoke", &format!("\"{word}\""), error);
+                at.error_at_substring("invoke", &format!("\"{word}\""), error);
             }
         }
         let Some(function) = self.function else {
             return;
         };
         let argument = self.argument.variables();
-        for name in &(&argument | &self.result.variables()) - &self.learnt() {
+        for name in &(&argument | &self.result.variables()) - &self.bound_variables() {
             if argument.contains(name) && !["ts", "clock"].contains(&name) {
                 let error = format!(
                     "`{}` needs a {{{name}}}: put \"{{{name}}}\" in the request, or set \

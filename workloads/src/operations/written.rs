@@ -1,4 +1,4 @@
-//! Operations as they are written in workload files.
+//! The deserialized form of the operations in a workload file.
 
 use std::collections::BTreeMap;
 
@@ -6,12 +6,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::exchange::WrittenExchange;
-use crate::options::LONGEST_MS;
+use super::exchange::RawExchange;
+use crate::options::MAX_DURATION_MS;
 
 /// Settings that apply to all operations.
 #[derive(Default, Deserialize, JsonSchema)]
-pub(crate) struct Common {
+pub(crate) struct RawOpSettings {
     /// The data model that the operations act on. See `splitbrain list models`.
     #[schemars(example = &"kv")]
     pub(super) model: Option<String>,
@@ -23,7 +23,7 @@ pub(crate) struct Common {
 
 /// A client operation.
 #[derive(Default, Deserialize, JsonSchema)]
-pub(crate) struct WrittenOp {
+pub(crate) struct RawOp {
     /// A description of the operation.
     #[serde(default)]
     pub(super) doc: String,
@@ -32,7 +32,7 @@ pub(crate) struct WrittenOp {
     /// Overrides the workload's model. With "none", the request is sent but no model checks it.
     pub(super) model: Option<String>,
     #[serde(flatten)]
-    pub(super) exchange: WrittenExchange,
+    pub(super) exchange: RawExchange,
     /// The request to send after a `not_yet` response, if it differs from the original request.
     pub(super) poll: Option<Value>,
     /// The value source for each variable.
@@ -57,7 +57,7 @@ pub(crate) struct WrittenOp {
     pub(super) resend: f64,
     /// For the release of a lease: the time in milliseconds from the request until the lease
     /// expires. No message is sent.
-    #[schemars(range(min = 1, max = LONGEST_MS))]
+    #[schemars(range(min = 1, max = MAX_DURATION_MS))]
     pub(super) expires_ms: Option<u64>,
     /// For an operation without a model: whether it is read-only, so a timeout counts as a failure.
     #[serde(default)]

@@ -1,4 +1,4 @@
-//! The isolation levels that transactions are judged by, as flags, suites and plans write them.
+//! The `consistency_models` option: the isolation levels that transactions are checked against.
 
 use std::borrow::Cow;
 use std::str::FromStr;
@@ -8,7 +8,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::unknown;
+use super::unknown_name_message;
 
 /// Isolation levels, all of which must hold. There is at least one, and none implies another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +16,7 @@ use super::unknown;
 pub struct ConsistencyModels(Vec<Isolation>);
 
 impl ConsistencyModels {
-    /// The levels.
+    /// Returns the isolation levels.
     #[must_use]
     pub fn levels(&self) -> &[Isolation] {
         &self.0
@@ -32,17 +32,18 @@ impl From<Isolation> for ConsistencyModels {
 impl FromStr for ConsistencyModels {
     type Err = String;
 
-    /// Reads a comma list, with or without spaces.
+    /// Parses a comma-separated list, dropping levels that another listed level implies.
     fn from_str(text: &str) -> Result<Self, String> {
         let level = |word: &str| {
-            let known = Isolation::ALL.iter().map(|level| level.word());
-            Isolation::of(word).ok_or_else(|| unknown("consistency model", word, known))
+            let known = Isolation::ALL.iter().map(|level| level.as_str());
+            Isolation::from_name(word)
+                .ok_or_else(|| unknown_name_message("consistency model", word, known))
         };
-        let asked = text.split(',').map(str::trim).map(level);
-        let asked = asked.collect::<Result<Vec<_>, _>>()?;
+        let requested = text.split(',').map(str::trim).map(level);
+        let requested = requested.collect::<Result<Vec<_>, _>>()?;
         let is_strongest = |level: &Isolation| {
-            let mut stronger = asked.iter().filter(|other| other.implies(*level));
-            asked.contains(level) && stronger.all(|other| other == level)
+            let mut stronger = requested.iter().filter(|other| other.implies(*level));
+            requested.contains(level) && stronger.all(|other| other == level)
         };
         let all = Isolation::ALL.iter().copied();
         Ok(Self(all.filter(is_strongest).collect()))
@@ -52,9 +53,9 @@ impl FromStr for ConsistencyModels {
 impl TryFrom<Value> for ConsistencyModels {
     type Error = String;
 
-    fn try_from(written: Value) -> Result<Self, String> {
+    fn try_from(raw: Value) -> Result<Self, String> {
         let word = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
-        match &written {
+        match &raw {
             Value::Array(all) => all.iter().map(word).collect::<Vec<_>>().join(",").parse(),
             one => word(one).parse(),
         }
@@ -63,7 +64,7 @@ impl TryFrom<Value> for ConsistencyModels {
 
 impl From<ConsistencyModels> for String {
     fn from(models: ConsistencyModels) -> Self {
-        let words: Vec<&str> = models.0.iter().map(|level| level.word()).collect();
+        let words: Vec<&str> = models.0.iter().map(|level| level.as_str()).collect();
         words.join(",")
     }
 }
@@ -74,7 +75,7 @@ impl JsonSchema for ConsistencyModels {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let words: Vec<&str> = Isolation::ALL.iter().map(|level| level.word()).collect();
+        let words: Vec<&str> = Isolation::ALL.iter().map(|level| level.as_str()).collect();
         json_schema!({
             "description": "Isolation levels, as a list or a comma-separated string.",
             "anyOf": [

@@ -1,39 +1,39 @@
-//! Which numbers options may have: for flags, suites, scenarios and recorded plans alike. Beyond
-//! them nothing sensible is asked for, and memory or clocks would run over.
+//! Valid ranges of numeric options in flags, suites, scenarios and recorded plans. Values outside
+//! these ranges would exhaust memory or overflow clocks.
 
 use super::RunOptions;
 
-/// No run, wait or fault is longer, in seconds: some four months.
-pub const LONGEST_S: f64 = 1e7;
-/// The same in milliseconds.
-pub const LONGEST_MS: u64 = 10_000_000_000;
-/// Nothing that happens again and again does so more often, in a second or for an operation.
-pub const MOST_OFTEN: f64 = 1e9;
-/// What has to be above 0 is at least this.
-pub const LEAST: f64 = 1e-6;
-/// No run has more faults of a kind.
-const MOST_FAULTS: f64 = 1e5;
-/// The most points that an item of a suite can be worth.
-pub const MOST_POINTS: u32 = 1_000_000;
-/// The most runs, each with its own seed, that an item of a suite can have.
-pub const MOST_SEEDS: u32 = 10_000;
+/// The maximum duration of a run, wait or fault, in seconds (about four months).
+pub const MAX_DURATION_S: f64 = 1e7;
+/// The maximum duration of a run, wait or fault, in milliseconds.
+pub const MAX_DURATION_MS: u64 = 10_000_000_000;
+/// The upper bound for rates (per second or per operation).
+pub const MAX_RATE: f64 = 1e9;
+/// The lower bound for values that must be positive.
+pub const MIN_POSITIVE: f64 = 1e-6;
+/// The maximum number of nemesis intervals in a run.
+const MAX_FAULTS: f64 = 1e5;
+/// The maximum number of points for a suite item.
+pub const MAX_POINTS: u32 = 1_000_000;
+/// The maximum number of seeds, and therefore runs, for a suite item.
+pub const MAX_SEEDS: u32 = 10_000;
 
-/// A number that no run can have.
+/// The error for a numeric option that is outside its valid range.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 #[error("{} must be from {low} to {high}, not {got}", self.flag())]
-pub struct OutOfRange {
-    /// The option, as it is written in suites: `node_count`.
+pub struct OutOfRangeError {
+    /// The option's key in a suite file, such as `node_count`.
     pub key: &'static str,
-    /// The least that it can be.
+    /// The minimum value, inclusive.
     pub low: f64,
-    /// The most that it can be.
+    /// The maximum value, inclusive.
     pub high: f64,
-    /// What was given.
+    /// The actual value.
     pub got: f64,
 }
 
-impl OutOfRange {
-    /// As it is written on the command line: `--node-count`.
+impl OutOfRangeError {
+    /// Returns the option's command-line flag, such as `--node-count`.
     #[must_use]
     pub fn flag(&self) -> String {
         format!("--{}", self.key.replace('_', "-"))
@@ -41,16 +41,17 @@ impl OutOfRange {
 }
 
 impl RunOptions {
-    /// Whether a run can have these numbers.
+    /// Checks that every numeric option is within its valid range.
     ///
     /// # Errors
-    /// The first one that it cannot have.
-    pub fn check(&self) -> Result<(), OutOfRange> {
-        const SHORT: f64 = 1e-3;
-        let longest_ms = LONGEST_MS as f64;
-        let rare = match self.nemesis.is_empty() {
-            true => SHORT,
-            false => (self.time_limit / MOST_FAULTS).max(SHORT),
+    ///
+    /// Returns the first option that is out of range.
+    pub fn validate(&self) -> Result<(), OutOfRangeError> {
+        const MIN_DURATION_S: f64 = 1e-3;
+        let max_ms = MAX_DURATION_MS as f64;
+        let min_period = match self.nemesis.is_empty() {
+            true => MIN_DURATION_S,
+            false => (self.time_limit / MAX_FAULTS).max(MIN_DURATION_S),
         };
         let or = |value: Option<f64>, default| value.unwrap_or(default);
         let max_writes = f64::from(self.max_writes_per_key);
@@ -58,41 +59,51 @@ impl RunOptions {
             ("node_count", self.node_count as f64, 1.0, 1000.0),
             ("concurrency", self.client_count() as f64, 1.0, 10_000.0),
             ("rate", self.rate, 0.0, 1e6),
-            ("time_limit", self.time_limit, SHORT, LONGEST_S),
-            ("latency", or(self.latency, 0.0), 0.0, longest_ms),
-            ("nemesis_interval", self.nemesis_interval, rare, LONGEST_S),
+            (
+                "time_limit",
+                self.time_limit,
+                MIN_DURATION_S,
+                MAX_DURATION_S,
+            ),
+            ("latency", or(self.latency, 0.0), 0.0, max_ms),
+            (
+                "nemesis_interval",
+                self.nemesis_interval,
+                min_period,
+                MAX_DURATION_S,
+            ),
             ("key_count", self.key_count.unwrap_or(1) as f64, 1.0, 1e6),
             ("max_writes_per_key", max_writes, 1.0, 1e6),
             ("max_txn_length", f64::from(self.max_txn_length), 1.0, 1e3),
             ("loss", self.loss, 0.0, 1.0),
             ("duplicate", self.duplicate, 0.0, 1.0),
             ("service_failure", self.service_failure, 0.0, 1.0),
-            ("timeout", self.timeout as f64, 1.0, longest_ms),
-            ("init_timeout", self.init_timeout as f64, 1.0, longest_ms),
-            ("recovery", self.recovery, 0.0, LONGEST_S),
+            ("timeout", self.timeout as f64, 1.0, max_ms),
+            ("init_timeout", self.init_timeout as f64, 1.0, max_ms),
+            ("recovery", self.recovery, 0.0, MAX_DURATION_S),
             (
                 "max_msgs_per_op",
                 or(self.max_msgs_per_op, 0.0),
                 0.0,
-                MOST_OFTEN,
+                MAX_RATE,
             ),
             (
                 "max_latency_median",
                 or(self.max_latency_median, 0.0),
                 0.0,
-                longest_ms,
+                max_ms,
             ),
             (
                 "max_latency_max",
                 or(self.max_latency_max, 0.0),
                 0.0,
-                longest_ms,
+                max_ms,
             ),
             (
                 "explore",
                 f64::from(self.explore.unwrap_or(8)),
                 1.0,
-                MOST_OFTEN,
+                MAX_RATE,
             ),
             (
                 "availability",
@@ -101,12 +112,12 @@ impl RunOptions {
                 1.0,
             ),
         ];
-        let wrong = ranges
+        let invalid = ranges
             .into_iter()
-            // What is no number is in no range.
+            // NaN fails every range check.
             .find(|(_, got, low, high)| !(*low..=*high).contains(got));
-        wrong.map_or(Ok(()), |(key, got, low, high)| {
-            Err(OutOfRange {
+        invalid.map_or(Ok(()), |(key, got, low, high)| {
+            Err(OutOfRangeError {
                 key,
                 low,
                 high,
@@ -122,9 +133,9 @@ mod tests {
     use crate::options::{Concurrency, Fault};
 
     #[test]
-    fn absurd_numbers_are_named_with_what_is_possible() {
+    fn out_of_range_error_names_flag_and_range() {
         let default = RunOptions::default;
-        let wrong = [
+        let cases = [
             (
                 RunOptions {
                     node_count: 1_000_000_000,
@@ -184,10 +195,13 @@ mod tests {
                 "--nemesis-interval must be from 10 to",
             ),
         ];
-        for (options, expected) in wrong {
-            let error = options.check().expect_err("absurd").to_string();
+        for (options, expected) in cases {
+            let error = options
+                .validate()
+                .expect_err("an option is out of range")
+                .to_string();
             assert!(error.contains(expected), "{error}");
         }
-        assert_eq!(default().check(), Ok(()));
+        assert_eq!(default().validate(), Ok(()));
     }
 }

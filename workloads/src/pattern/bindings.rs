@@ -1,4 +1,4 @@
-//! The values of variables.
+//! Variable bindings, and helpers for formatting and comparing their values.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -7,19 +7,20 @@ use std::collections::BTreeSet;
 use protocol::number;
 use serde_json::Value;
 
-/// The name of a variable. Names live as long as the process, which reads few files.
-pub(crate) type Name = &'static str;
+/// The name of a variable. Names are leaked, which is acceptable because a process parses few
+/// files.
+pub(crate) type VarName = &'static str;
 
-/// A stack of variables. Matching borrows their values from the message.
+/// A stack of variables and their values. During matching, values are borrowed from the message.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Bindings<'a>(pub(super) Vec<(Name, Cow<'a, Value>)>);
+pub(crate) struct Bindings<'a>(pub(super) Vec<(VarName, Cow<'a, Value>)>);
 
 /// Bindings that own their values.
-pub(crate) type Known = Bindings<'static>;
+pub(crate) type OwnedBindings = Bindings<'static>;
 
 impl<'a> Bindings<'a> {
-    /// These values, with room for those of a message.
-    pub(crate) fn borrowing(values: impl IntoIterator<Item = (Name, &'a Value)>) -> Self {
+    /// Creates bindings that borrow `values`, with spare capacity for variables captured later.
+    pub(crate) fn from_borrowed(values: impl IntoIterator<Item = (VarName, &'a Value)>) -> Self {
         let mut all = Vec::with_capacity(8);
         all.extend(
             values
@@ -29,43 +30,48 @@ impl<'a> Bindings<'a> {
         Self(all)
     }
 
+    /// Returns the value of a variable, or `None` if it is unbound.
     pub(crate) fn get(&self, name: &str) -> Option<&Value> {
         let found = self.0.iter().find(|(other, _)| *other == name);
         found.map(|(_, value)| &**value)
     }
 
-    /// The value of a variable; null if it is unbound.
-    pub(crate) fn value(&self, name: &str) -> &Value {
+    /// Returns the value of a variable, or null if it is unbound.
+    pub(crate) fn get_or_null(&self, name: &str) -> &Value {
         self.get(name).unwrap_or(&Value::Null)
     }
 
-    pub(crate) fn has(&self, name: &str) -> bool {
+    /// Returns whether the variable is bound.
+    pub(crate) fn contains(&self, name: &str) -> bool {
         self.get(name).is_some()
     }
 
-    pub(crate) fn set(&mut self, name: Name, value: Value) {
+    /// Binds a variable, replacing any previous value.
+    pub(crate) fn set(&mut self, name: VarName, value: Value) {
         self.retain(|other, _| other != name);
         self.0.push((name, Cow::Owned(value)));
     }
 
-    pub(crate) fn retain(&mut self, keeps: impl Fn(Name, &Value) -> bool) {
-        self.0.retain(|(name, value)| keeps(name, value));
+    /// Keeps only the variables for which `keep` returns true.
+    pub(crate) fn retain(&mut self, keep: impl Fn(VarName, &Value) -> bool) {
+        self.0.retain(|(name, value)| keep(name, value));
     }
 
-    /// Adds those variables that are not bound here.
+    /// Adds the variables of `others` that are not already bound.
     pub(crate) fn inherit(&mut self, mut others: Self) {
-        others.retain(|name, _| !self.has(name));
+        others.retain(|name, _| !self.contains(name));
         self.0.extend(others.0);
     }
 
-    pub(crate) fn into_known(self) -> Known {
+    /// Converts to owned bindings by cloning the borrowed values.
+    pub(crate) fn into_owned(self) -> OwnedBindings {
         let all = self.0.into_iter();
         all.map(|(name, value)| (name, value.into_owned()))
             .collect()
     }
 
-    /// Turns these variables back into integers, where they were taken out of a text.
-    pub(crate) fn restore_numbers(&mut self, names: &BTreeSet<Name>) {
+    /// Converts the named variables back to integers if they were captured from inside a string.
+    pub(crate) fn restore_numbers(&mut self, names: &BTreeSet<VarName>) {
         fn restore(value: &mut Value) {
             if let Value::Array(items) = value {
                 items.iter_mut().for_each(restore);
@@ -81,8 +87,8 @@ impl<'a> Bindings<'a> {
     }
 }
 
-impl FromIterator<(Name, Value)> for Known {
-    fn from_iter<T: IntoIterator<Item = (Name, Value)>>(values: T) -> Self {
+impl FromIterator<(VarName, Value)> for OwnedBindings {
+    fn from_iter<T: IntoIterator<Item = (VarName, Value)>>(values: T) -> Self {
         let values = values.into_iter();
         Self(
             values
@@ -92,24 +98,26 @@ impl FromIterator<(Name, Value)> for Known {
     }
 }
 
-/// A value as a part of a text.
-pub(crate) fn text_of(value: &Value) -> String {
+/// Formats a value for interpolation into a string. Strings are unquoted, and other values are
+/// JSON.
+pub(crate) fn to_plain_string(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         other => other.to_string(),
     }
 }
 
-/// Orders numbers by size, and texts and lists lexicographically. Other pairs have no order.
-pub(crate) fn order(a: &Value, b: &Value) -> Option<Ordering> {
+/// Compares numbers numerically, and strings and arrays lexicographically. Other values are either
+/// equal or unordered (`None`).
+pub(crate) fn compare_values(a: &Value, b: &Value) -> Option<Ordering> {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => Some(number::compare(a, b)),
         (Value::String(a), Value::String(b)) => Some(a.cmp(b)),
         (Value::Array(a), Value::Array(b)) => {
-            let mut orders = a.iter().zip(b).map(|(a, b)| order(a, b));
+            let mut orders = a.iter().zip(b).map(|(a, b)| compare_values(a, b));
             let first = orders.find(|order| *order != Some(Ordering::Equal));
             first.unwrap_or(Some(a.len().cmp(&b.len())))
         }
-        _ => number::same(a, b).then_some(Ordering::Equal),
+        _ => number::json_eq(a, b).then_some(Ordering::Equal),
     }
 }

@@ -1,34 +1,34 @@
-//! What an answer tells, and where it differs from a pattern.
+//! Matches responses against patterns and reports the fields that differ.
 
 use serde_json::Value;
 
-use super::bindings::{Bindings, Known};
+use super::bindings::{Bindings, OwnedBindings};
 use super::syntax::Pattern;
 
-/// A field of a pattern that is no object, and what stands in its place.
+/// The result of comparing one leaf field of a pattern with the actual value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Field {
-    /// `body.value`; empty for the whole value.
+pub(crate) struct FieldComparison {
+    /// The dotted path, such as `body.value`. Empty for the root value.
     pub(crate) path: String,
     pub(crate) expected: String,
-    pub(crate) got: Option<String>,
-    pub(crate) fits: bool,
+    pub(crate) actual: Option<String>,
+    pub(crate) is_match: bool,
 }
 
 impl Pattern {
-    /// Compares a value field by field.
-    pub(crate) fn compare(&self, value: &Value, known: &Known) -> Vec<Field> {
-        let mut found = Vec::new();
-        self.compare_at("", Some(value), &mut known.clone(), &mut found);
-        found
+    /// Compares `value` with the pattern and returns one result for each leaf field.
+    pub(crate) fn compare(&self, value: &Value, bindings: &OwnedBindings) -> Vec<FieldComparison> {
+        let mut results = Vec::new();
+        self.compare_at("", Some(value), &mut bindings.clone(), &mut results);
+        results
     }
 
     fn compare_at(
         &self,
         path: &str,
         value: Option<&Value>,
-        known: &mut Known,
-        found: &mut Vec<Field>,
+        bindings: &mut OwnedBindings,
+        results: &mut Vec<FieldComparison>,
     ) {
         if let (Self::Map(all), Some(Value::Object(values))) = (self, value)
             && all.len() == self.fields().count()
@@ -38,56 +38,68 @@ impl Pattern {
                 field.compare_at(
                     &format!("{path}{dot}{name}"),
                     values.get(name),
-                    known,
-                    found,
+                    bindings,
+                    results,
                 );
             }
             return;
         }
-        let mut expected = self.example(known).to_string();
+        let mut expected = self.to_example(bindings).to_string();
         if let Self::Variable(variable) = self {
             let names = [variable.name].into_iter().chain(variable.operands());
             let values =
-                names.filter_map(|name| Some(format!(" ({name} is {})", known.get(name)?)));
-            expected = variable.written.to_owned() + &values.collect::<String>();
+                names.filter_map(|name| Some(format!(" ({name} is {})", bindings.get(name)?)));
+            expected = variable.source.to_owned() + &values.collect::<String>();
         }
-        let told = value.and_then(|value| self.first_match(value, known));
-        found.push(Field {
+        let matched = value.and_then(|value| self.first_match(value, bindings));
+        results.push(FieldComparison {
             path: path.to_owned(),
             expected,
-            got: value.map(Value::to_string),
-            fits: told.is_some(),
+            actual: value.map(Value::to_string),
+            is_match: matched.is_some(),
         });
-        if let Some(told) = told {
-            *known = told;
+        if let Some(matched) = matched {
+            *bindings = matched;
         }
     }
 
-    /// The bindings that an answer gives. A list or a map may lack the element that was asked for,
-    /// if its other elements have the right shape: then the variables in it stay unbound.
-    pub(crate) fn understand(&self, value: &Value, known: &Known) -> Option<Known> {
-        let told = self.first_match(value, known);
-        told.or_else(|| self.without_absent(value, known).first_match(value, known))
+    /// Matches a response and returns the resulting bindings.
+    ///
+    /// A list or map may lack the requested element if its other elements have the right shape. The
+    /// variables of the missing element then stay unbound.
+    pub(crate) fn match_response(
+        &self,
+        value: &Value,
+        bindings: &OwnedBindings,
+    ) -> Option<OwnedBindings> {
+        let matched = self.first_match(value, bindings);
+        matched.or_else(|| {
+            self.relax_missing_elements(value, bindings)
+                .first_match(value, bindings)
+        })
     }
 
-    fn without_absent(&self, value: &Value, known: &Known) -> Self {
-        let asks = |part: &Self| part.variables().iter().any(|name| !known.has(name));
+    fn relax_missing_elements(&self, value: &Value, bindings: &OwnedBindings) -> Self {
+        let has_unbound =
+            |part: &Self| part.variables().iter().any(|name| !bindings.contains(name));
         match (self, value) {
-            _ if !asks(self) || self.fits(value, known) => self.clone(),
-            (Self::Element(item), Value::Array(values)) if item.lists().is_empty() => {
+            _ if !has_unbound(self) || self.is_match(value, bindings) => self.clone(),
+            (Self::Element(item), Value::Array(values)) if item.list_variables().is_empty() => {
                 match values
                     .iter()
-                    .all(|value| item.fits(value, &Bindings::default()))
+                    .all(|value| item.is_match(value, &Bindings::default()))
                 {
-                    true => Self::Is(value.clone()),
+                    true => Self::Literal(value.clone()),
                     false => self.clone(),
                 }
             }
             (Self::Map(fields), Value::Object(values)) => {
                 let fields = fields.iter().filter_map(|(name, field)| {
-                    let field = match values.get(name.fill(known).as_str()?) {
-                        Some(value) => field.without_absent(value, known),
-                        None if name.as_str().is_none() && (!asks(name) || values.is_empty()) => {
+                    let field = match values.get(name.fill(bindings).as_str()?) {
+                        Some(value) => field.relax_missing_elements(value, bindings),
+                        None if name.as_str().is_none()
+                            && (!has_unbound(name) || values.is_empty()) =>
+                        {
                             return None;
                         }
                         None => field.clone(),
@@ -100,15 +112,15 @@ impl Pattern {
         }
     }
 
-    /// How much it demands: its numbers of fixed values, of conditions, and of parts. Of several
-    /// patterns that match an answer, the most demanding one counts.
-    pub(crate) fn weight(&self, known: &Known) -> [usize; 3] {
+    /// Returns the number of fixed values, conditions and parts in the pattern. If several patterns
+    /// match a response, the lexicographically greatest result wins.
+    pub(crate) fn specificity(&self, bindings: &OwnedBindings) -> [usize; 3] {
         let [mut fixed, mut names, mut conditions, mut parts] = [0; 4];
         self.visit(&mut |part| {
             parts += 1;
             match part {
-                Self::Is(_) => fixed += 1,
-                Self::Variable(variable) if known.has(variable.name) => fixed += 1,
+                Self::Literal(_) => fixed += 1,
+                Self::Variable(variable) if bindings.contains(variable.name) => fixed += 1,
                 Self::Variable(variable) if variable.has_conditions() => conditions += 1,
                 _ => names += part.fields().count(),
             }

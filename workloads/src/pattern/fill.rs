@@ -1,24 +1,25 @@
-//! Patterns as templates.
+//! Renders patterns as JSON values by substituting their variables.
 
 use serde_json::Value;
 
-use super::bindings::{Bindings, Name, text_of};
-use super::syntax::{ANY_ORDER, MORE, Pattern};
+use super::bindings::{Bindings, VarName, to_plain_string};
+use super::syntax::{ANY_ORDER_MARKER, Pattern, REST_MARKER};
 
 impl Pattern {
-    /// The value with all variables filled in; an unbound one is null.
-    pub(crate) fn fill(&self, known: &Bindings<'_>) -> Value {
-        self.render(known, &|_| Value::Null)
+    /// Substitutes all variables. Unbound variables become null.
+    pub(crate) fn fill(&self, bindings: &Bindings<'_>) -> Value {
+        self.render(bindings, &|_| Value::Null)
     }
 
-    /// The value for people: unbound variables stand there as they are written.
-    pub(crate) fn example(&self, known: &Bindings<'_>) -> Value {
-        self.render(known, &|written| written.into())
+    /// Substitutes the bound variables for display. Unbound variables remain as placeholders.
+    pub(crate) fn to_example(&self, bindings: &Bindings<'_>) -> Value {
+        self.render(bindings, &|placeholder| placeholder.into())
     }
 
-    /// A message for people, with its type first.
-    pub(crate) fn shown(&self, known: &Bindings<'_>) -> String {
-        let example = self.example(known);
+    /// Formats the pattern as a JSON message for display, with `type` and other header fields
+    /// first.
+    pub(crate) fn to_display_string(&self, bindings: &Bindings<'_>) -> String {
+        let example = self.to_example(bindings);
         let Value::Object(fields) = example else {
             return example.to_string();
         };
@@ -30,30 +31,30 @@ impl Pattern {
         format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
     }
 
-    fn render(&self, known: &Bindings<'_>, unbound: &dyn Fn(&str) -> Value) -> Value {
-        let render = |part: &Self| part.render(known, unbound);
+    fn render(&self, bindings: &Bindings<'_>, unbound: &dyn Fn(&str) -> Value) -> Value {
+        let render = |part: &Self| part.render(bindings, unbound);
         match self {
-            Self::Is(value) => value.clone(),
-            Self::Variable(variable) => match known.get(variable.name) {
+            Self::Literal(value) => value.clone(),
+            Self::Variable(variable) => match bindings.get(variable.name) {
                 Some(value) => variable.encode(value),
-                None => unbound(variable.written),
+                None => unbound(variable.source),
             },
-            Self::Text(first, pieces) => {
-                let pieces = pieces.iter().map(|(name, after)| match known.get(name) {
-                    Some(value) => text_of(value) + after,
-                    None => text_of(&unbound(&format!("{{{name}}}"))) + after,
+            Self::Interpolated(first, pieces) => {
+                let pieces = pieces.iter().map(|(name, after)| match bindings.get(name) {
+                    Some(value) => to_plain_string(value) + after,
+                    None => to_plain_string(&unbound(&format!("{{{name}}}"))) + after,
                 });
                 (first.clone() + &pieces.collect::<String>()).into()
             }
             Self::Element(item) => {
-                let lists = item.lists().into_iter();
-                let lists = lists.filter_map(|name| Some((name, known.get(name)?.as_array()?)));
-                let lists: Vec<(Name, &Vec<Value>)> = lists.collect();
+                let lists = item.list_variables().into_iter();
+                let lists = lists.filter_map(|name| Some((name, bindings.get(name)?.as_array()?)));
+                let lists: Vec<(VarName, &Vec<Value>)> = lists.collect();
                 let count = lists.iter().map(|(_, list)| list.len()).min().unwrap_or(1);
                 let element = |at: usize| {
                     let own = lists.iter().map(|(name, list)| (*name, &list[at]));
-                    let outer = known.0.iter().map(|(name, value)| (*name, &**value));
-                    item.render(&Bindings::borrowing(own.chain(outer)), unbound)
+                    let outer = bindings.0.iter().map(|(name, value)| (*name, &**value));
+                    item.render(&Bindings::from_borrowed(own.chain(outer)), unbound)
                 };
                 (0..count).map(element).collect()
             }
@@ -62,8 +63,8 @@ impl Pattern {
                 has_more,
                 is_ordered,
             } => {
-                let marks = has_more.then_some(MORE).into_iter();
-                let marks = marks.chain((!is_ordered).then_some(ANY_ORDER));
+                let marks = has_more.then_some(REST_MARKER).into_iter();
+                let marks = marks.chain((!is_ordered).then_some(ANY_ORDER_MARKER));
                 items
                     .iter()
                     .map(render)
@@ -73,7 +74,7 @@ impl Pattern {
             Self::Map(fields) => {
                 let fields = fields.iter();
                 fields
-                    .map(|(name, value)| (text_of(&render(name)), render(value)))
+                    .map(|(name, value)| (to_plain_string(&render(name)), render(value)))
                     .collect()
             }
         }

@@ -1,7 +1,7 @@
 //! Unification of a pattern with a value, by backtracking.
 //!
-//! Takes time in proportion to the pattern, times the length of each list in which it chooses an
-//! element.
+//! The running time grows with the size of the pattern, multiplied by the length of each list from
+//! which an element must be chosen.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -9,51 +9,61 @@ use std::cell::Cell;
 use protocol::number;
 use serde_json::{Map, Value};
 
-use super::bindings::{Bindings, Known, Name, text_of};
+use super::bindings::{Bindings, OwnedBindings, VarName, to_plain_string};
 use super::syntax::Pattern;
 use super::variable::ANONYMOUS;
 
-/// Maximum number of elements that are tried for the patterns of one list.
+/// The maximum number of element assignments to try when matching one list.
 const MAX_TRIES: u32 = 1_000_000;
 
-/// Takes one way in which a pattern matches, and returns whether the search ends.
-type Then<'t, 'a> = &'t mut dyn FnMut(&mut Bindings<'a>) -> bool;
+/// A callback that receives the bindings of each match. It returns `true` to stop the search.
+type OnMatch<'t, 'a> = &'t mut dyn FnMut(&mut Bindings<'a>) -> bool;
 
 impl Pattern {
-    /// The bindings of the first way in which a value matches.
-    pub(crate) fn first_match(&self, value: &Value, known: &Bindings<'_>) -> Option<Known> {
+    /// Returns the bindings of the first match, or `None` if `value` does not match.
+    pub(crate) fn first_match(
+        &self,
+        value: &Value,
+        bindings: &Bindings<'_>,
+    ) -> Option<OwnedBindings> {
         let mut first = None;
-        self.search(value, &mut known.clone(), &mut |found| {
-            first = Some(found.clone().into_known());
+        self.search(value, &mut bindings.clone(), &mut |found| {
+            first = Some(found.clone().into_owned());
             true
         });
         first
     }
 
-    /// Whether a value matches.
-    pub(crate) fn fits(&self, value: &Value, known: &Bindings<'_>) -> bool {
-        self.search(value, &mut known.clone(), &mut |_| true)
+    /// Returns whether `value` matches the pattern.
+    pub(crate) fn is_match(&self, value: &Value, bindings: &Bindings<'_>) -> bool {
+        self.search(value, &mut bindings.clone(), &mut |_| true)
     }
 
-    /// Calls `then` with the bindings of each way in which a value matches, until it returns true.
-    /// Returns whether it did. The bindings are taken back.
+    /// Calls `on_match` with the bindings of each match until it returns `true`, and returns
+    /// whether it did.
+    ///
+    /// `bindings` is restored before this returns.
     pub(crate) fn search<'a>(
         &self,
         value: &'a Value,
-        known: &mut Bindings<'a>,
-        then: Then<'_, 'a>,
+        bindings: &mut Bindings<'a>,
+        on_match: OnMatch<'_, 'a>,
     ) -> bool {
         match (self, value) {
-            (Self::Is(expected), _) => number::same(expected, value) && then(known),
-            (Self::Variable(variable), _) if variable.allows(value, known) => {
+            (Self::Literal(expected), _) => number::json_eq(expected, value) && on_match(bindings),
+            (Self::Variable(variable), _) if variable.accepts(value, bindings) => {
                 let value = match variable.is_plain() {
                     true => Some(Cow::Borrowed(value)),
                     false => variable.decode(value).map(Cow::Owned),
                 };
-                value.is_some_and(|value| bind(variable.name, value, known, then))
+                value.is_some_and(|value| bind(variable.name, value, bindings, on_match))
             }
-            (Self::Text(..), Value::String(text)) => self.match_text(text, known, then),
-            (Self::Element(item), Value::Array(values)) => item.match_elements(values, known, then),
+            (Self::Interpolated(..), Value::String(text)) => {
+                self.match_string(text, bindings, on_match)
+            }
+            (Self::Element(item), Value::Array(values)) => {
+                item.match_elements(values, bindings, on_match)
+            }
             (
                 Self::List {
                     items,
@@ -66,35 +76,44 @@ impl Pattern {
                     return false;
                 }
                 if !has_more && *is_ordered {
-                    return match_all(items.iter().zip(values.iter().map(Some)), known, then);
+                    return match_all(
+                        items.iter().zip(values.iter().map(Some)),
+                        bindings,
+                        on_match,
+                    );
                 }
-                let choice = Choice {
+                let choice = ListMatcher {
                     values,
                     is_ordered: *is_ordered,
                     taken: vec![Cell::new(false); values.len()],
                     tries: Cell::new(0),
                 };
-                choice.choose(items, 0, known, then)
+                choice.assign(items, 0, bindings, on_match)
             }
-            (Self::Map(fields), Value::Object(values)) => match_fields(fields, values, known, then),
+            (Self::Map(fields), Value::Object(values)) => {
+                match_fields(fields, values, bindings, on_match)
+            }
             _ => false,
         }
     }
 
-    /// Matches each element of a list by itself, or all of them together if lists are bound.
+    /// Matches the pattern against any one element. If it has `{name*}` variables, matches it
+    /// against every element and collects their values.
     fn match_elements<'a>(
         &self,
         values: &'a [Value],
-        known: &mut Bindings<'a>,
-        then: Then<'_, 'a>,
+        bindings: &mut Bindings<'a>,
+        on_match: OnMatch<'_, 'a>,
     ) -> bool {
-        let names = self.lists();
+        let names = self.list_variables();
         if names.is_empty() {
-            return values.iter().any(|value| self.search(value, known, then));
+            return values
+                .iter()
+                .any(|value| self.search(value, bindings, on_match));
         }
-        let mut lists: Vec<(Name, Vec<Value>)> =
+        let mut lists: Vec<(VarName, Vec<Value>)> =
             names.iter().map(|name| (*name, Vec::new())).collect();
-        let mut outer = known.clone();
+        let mut outer = bindings.clone();
         outer.retain(|name, _| !names.contains(name));
         let mut collect = |found: &mut Bindings<'a>| {
             for (name, list) in &mut lists {
@@ -110,29 +129,36 @@ impl Pattern {
         }
         for (name, list) in lists.into_iter().filter(|(name, _)| *name != ANONYMOUS) {
             let list = Value::Array(list);
-            if known
+            if bindings
                 .get(name)
-                .is_some_and(|bound| !number::same(bound, &list))
+                .is_some_and(|bound| !number::json_eq(bound, &list))
             {
                 return false;
             }
             outer.set(name, list);
         }
-        then(&mut outer)
+        on_match(&mut outer)
     }
 
-    /// A bound variable keeps its type. An unbound one reaches to the first place where the text
-    /// after it stands, and the last one to the end.
-    fn match_text<'a>(&self, text: &str, known: &Bindings<'a>, then: Then<'_, 'a>) -> bool {
-        let Self::Text(first, pieces) = self else {
+    /// Matches a string with embedded variables.
+    ///
+    /// A bound variable keeps its type. An unbound variable extends to the first occurrence of the
+    /// literal that follows it. The last variable matches greedily.
+    fn match_string<'a>(
+        &self,
+        text: &str,
+        bindings: &Bindings<'a>,
+        on_match: OnMatch<'_, 'a>,
+    ) -> bool {
+        let Self::Interpolated(first, pieces) = self else {
             return false;
         };
-        let mut found = known.clone();
+        let mut found = bindings.clone();
         let mut rest = text.strip_prefix(first.as_str());
         for (number, (name, after)) in (1..).zip(pieces) {
             rest = rest.and_then(|rest| {
                 if let Some(value) = found.get(name) {
-                    return rest.strip_prefix(&(text_of(value) + after));
+                    return rest.strip_prefix(&(to_plain_string(value) + after));
                 }
                 let (value, rest) = match number == pieces.len() {
                     true => (rest.strip_suffix(after.as_str())?, ""),
@@ -144,94 +170,96 @@ impl Pattern {
                 Some(rest)
             });
         }
-        rest == Some("") && then(&mut found)
+        rest == Some("") && on_match(&mut found)
     }
 }
 
-/// Matches each value with its own pattern; a missing value matches none.
+/// Matches each value against its pattern, with shared bindings. A missing value never matches.
 pub(crate) fn match_all<'p, 'a>(
     mut pairs: impl Iterator<Item = (&'p Pattern, Option<&'a Value>)> + Clone,
-    known: &mut Bindings<'a>,
-    then: Then<'_, 'a>,
+    bindings: &mut Bindings<'a>,
+    on_match: OnMatch<'_, 'a>,
 ) -> bool {
     let Some((pattern, value)) = pairs.next() else {
-        return then(known);
+        return on_match(bindings);
     };
-    let rest = &mut |known: &mut Bindings<'a>| match_all(pairs.clone(), known, then);
-    value.is_some_and(|value| pattern.search(value, known, rest))
+    let rest = &mut |bindings: &mut Bindings<'a>| match_all(pairs.clone(), bindings, on_match);
+    value.is_some_and(|value| pattern.search(value, bindings, rest))
 }
 
 fn match_fields<'a>(
     fields: &[(Pattern, Pattern)],
     values: &'a Map<String, Value>,
-    known: &mut Bindings<'a>,
-    then: Then<'_, 'a>,
+    bindings: &mut Bindings<'a>,
+    on_match: OnMatch<'_, 'a>,
 ) -> bool {
     let Some(((name, pattern), fields)) = fields.split_first() else {
-        return then(known);
+        return on_match(bindings);
     };
-    let rest = &mut |known: &mut Bindings<'a>| match_fields(fields, values, known, then);
+    let rest = &mut |bindings: &mut Bindings<'a>| match_fields(fields, values, bindings, on_match);
     match name.as_str() {
         Some(name) => values
             .get(name)
-            .is_some_and(|value| pattern.search(value, known, rest)),
+            .is_some_and(|value| pattern.search(value, bindings, rest)),
         None => values.iter().any(|(key, value)| {
-            name.match_text(key, known, &mut |known| pattern.search(value, known, rest))
+            name.match_string(key, bindings, &mut |bindings| {
+                pattern.search(value, bindings, rest)
+            })
         }),
     }
 }
 
 fn bind<'a>(
-    name: Name,
+    name: VarName,
     value: Cow<'a, Value>,
-    known: &mut Bindings<'a>,
-    then: Then<'_, 'a>,
+    bindings: &mut Bindings<'a>,
+    on_match: OnMatch<'_, 'a>,
 ) -> bool {
-    match known.get(name) {
-        Some(bound) => number::same(bound, &value) && then(known),
-        None if name == ANONYMOUS => then(known),
+    match bindings.get(name) {
+        Some(bound) => number::json_eq(bound, &value) && on_match(bindings),
+        None if name == ANONYMOUS => on_match(bindings),
         None => {
-            known.0.push((name, value));
-            let ends = then(known);
-            known.0.pop();
-            ends
+            bindings.0.push((name, value));
+            let stop = on_match(bindings);
+            bindings.0.pop();
+            stop
         }
     }
 }
 
-/// The search for a different element of a list for each of several patterns.
-struct Choice<'a> {
+/// A backtracking search that assigns a distinct list element to each of several patterns.
+struct ListMatcher<'a> {
     values: &'a [Value],
     is_ordered: bool,
     taken: Vec<Cell<bool>>,
     tries: Cell<u32>,
 }
 
-impl<'a> Choice<'a> {
-    fn choose(
+impl<'a> ListMatcher<'a> {
+    fn assign(
         &self,
         items: &[Pattern],
         from: usize,
-        known: &mut Bindings<'a>,
-        then: Then<'_, 'a>,
+        bindings: &mut Bindings<'a>,
+        on_match: OnMatch<'_, 'a>,
     ) -> bool {
         let Some((item, items)) = items.split_first() else {
-            return then(known);
+            return on_match(bindings);
         };
         for at in (from..self.values.len()).filter(|at| !self.taken[*at].get()) {
             if self.tries.replace(self.tries.get() + 1) >= MAX_TRIES {
                 break;
             }
-            let (next, mut fits) = (if self.is_ordered { at + 1 } else { 0 }, false);
+            let (next, mut matched) = (if self.is_ordered { at + 1 } else { 0 }, false);
             self.taken[at].set(true);
-            let ends = item.search(&self.values[at], known, &mut |known| {
-                fits = true;
-                self.choose(items, next, known, then)
+            let stop = item.search(&self.values[at], bindings, &mut |bindings| {
+                matched = true;
+                self.assign(items, next, bindings, on_match)
             });
             self.taken[at].set(false);
-            // Of equal elements the first is as good as any.
-            if ends || fits && matches!(item, Pattern::Is(_)) {
-                return ends;
+            // A literal only matches equal elements, so trying another one cannot help.
+            if stop || matched && matches!(item, Pattern::Literal(_)) {
+                return stop;
             }
         }
         false

@@ -1,13 +1,13 @@
-//! The notation of messages, in workload files, rules, transcripts and scenarios.
+//! Message patterns, as used in workload files, rules, transcripts and scenarios.
 //!
-//! A [`Pattern`] is JSON with variables. `"{name}"` is filled in where a message is sent, and takes
-//! the value there where a message is matched. A variable that is bound already must have that
-//! value. Fields that a pattern does not name are ignored.
-//! `docs/reference/patterns.md` describes the syntax.
+//! A [`Pattern`] is JSON with variables. When a message is sent, `"{name}"` is replaced by the
+//! variable's value. When a message is matched, it captures the value at that position. A variable
+//! that is already bound only matches its current value. Fields that the pattern does not mention
+//! are ignored. See `docs/reference/patterns.md` for the syntax.
 //!
-//! - `syntax`, `variable`: what is written; `written`: patterns in TOML files.
-//! - `fill`: patterns as templates; `matching`: unification with a value.
-//! - `compare`: what an answer tells, and where it differs.
+//! - `syntax` and `variable` parse patterns, and `raw` reads them from TOML files.
+//! - `fill` uses patterns as templates, and `matching` unifies them with values.
+//! - `compare` matches responses and reports the fields that differ.
 
 mod bindings;
 mod compare;
@@ -19,7 +19,7 @@ mod tests;
 mod variable;
 pub(crate) mod written;
 
-pub(crate) use bindings::{Bindings, Known, Name, order, text_of};
-pub(crate) use compare::Field;
+pub(crate) use bindings::{Bindings, OwnedBindings, VarName, compare_values, to_plain_string};
+pub(crate) use compare::FieldComparison;
 pub(crate) use matching::match_all;
 pub(crate) use syntax::Pattern;

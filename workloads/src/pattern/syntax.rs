@@ -1,4 +1,4 @@
-//! Patterns, how they are written, and which variables they have.
+//! The `Pattern` type, its parser, and queries about its variables.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -6,84 +6,92 @@ use std::sync::LazyLock;
 use regex::Regex;
 use serde_json::Value;
 
-use super::bindings::Name;
+use super::bindings::VarName;
 use super::variable::{ANONYMOUS, Variable};
 
-/// In a list: it may have further elements.
-pub(super) const MORE: &str = "{...}";
-/// In a list: the order of its elements does not matter.
-pub(super) const ANY_ORDER: &str = "{any order}";
+/// A list marker that allows additional elements.
+pub(super) const REST_MARKER: &str = "{...}";
+/// A list marker that allows the elements to be in any order.
+pub(super) const ANY_ORDER_MARKER: &str = "{any order}";
 
-/// A message or a part of it, with variables.
+/// A JSON value with variables, used both as a template and for matching.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Pattern {
     /// Exactly this value.
-    Is(Value),
+    Literal(Value),
     Variable(Variable),
-    /// A text such as `"/kv/{key}"`: its beginning, and each variable with the text after it.
-    Text(String, Vec<(Name, String)>),
-    /// A list of any length: one element fits, or each one if the pattern binds lists.
+    /// A string with embedded variables, such as `"/kv/{key}"`. Holds the literal prefix, then each
+    /// variable with the literal that follows it.
+    Interpolated(String, Vec<(VarName, String)>),
+    /// A list of any length. Any one element must match, or all of them if the pattern has
+    /// `{name*}` variables.
     Element(Box<Self>),
-    /// A list with an element for each of these.
+    /// A list with one element for each pattern in `items`.
     List {
         items: Vec<Self>,
         has_more: bool,
         is_ordered: bool,
     },
-    /// An object. Names can have variables, too.
+    /// An object. Its keys may also contain variables.
     Map(Vec<(Self, Self)>),
 }
 
-static IN_TEXT: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"\{[a-z_][a-z0-9_]*\}").expect("a regular expression"));
+static EMBEDDED_VARIABLE_REGEX: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\{[a-z_][a-z0-9_]*\}").expect("the regex is valid"));
 
 impl Pattern {
-    /// The pattern that is written as this value.
+    /// Parses a pattern from a JSON value.
     ///
     /// # Errors
-    /// What is wrong with it, and what to write instead.
+    ///
+    /// Returns a message that describes the syntax error and how to fix it.
     pub(crate) fn parse(value: &Value) -> Result<Self, String> {
-        Self::parse_except(value, &|_| false)
+        Self::parse_with_literals(value, &|_| false)
     }
 
-    /// A pattern in the source of Splitbrain.
-    pub(crate) fn of_json(text: &str) -> Self {
-        let value = serde_json::from_str(text).expect("JSON");
-        Self::parse(&value).expect("a pattern")
+    /// Parses a built-in pattern from a JSON string.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `text` is not valid JSON or not a valid pattern.
+    pub(crate) fn from_json_str(text: &str) -> Self {
+        let value = serde_json::from_str(text).expect("built-in patterns are valid JSON");
+        Self::parse(&value).expect("built-in patterns are valid")
     }
 
-    /// Like [`Self::parse`], where some parts mean nothing but themselves.
-    pub(crate) fn parse_except(
+    /// Like [`Self::parse`], but treats the parts for which `is_literal` returns true as literals.
+    pub(crate) fn parse_with_literals(
         value: &Value,
         is_literal: &dyn Fn(&Value) -> bool,
     ) -> Result<Self, String> {
-        let parse = |value: &Value| Self::parse_except(value, is_literal);
+        let parse = |value: &Value| Self::parse_with_literals(value, is_literal);
         Ok(match value {
-            _ if is_literal(value) => Self::Is(value.clone()),
-            Value::String(text) if Self::is_list_mark(text) => {
+            _ if is_literal(value) => Self::Literal(value.clone()),
+            Value::String(text) if Self::is_list_marker(text) => {
                 return Err(format!(
                     "\"{text}\" is only allowed in a list: use \"{{_}}\" to match any value"
                 ));
             }
             Value::String(text) => {
-                Variable::parse(text)?.map_or_else(|| Self::text(text), Self::Variable)
+                Variable::parse(text)?.map_or_else(|| Self::parse_string(text), Self::Variable)
             }
             Value::Array(all) => {
                 let has = |mark: &str| all.iter().any(|item| item == mark);
                 let items = all
                     .iter()
-                    .filter(|item| *item != MORE && *item != ANY_ORDER);
+                    .filter(|item| *item != REST_MARKER && *item != ANY_ORDER_MARKER);
                 let mut items = items.map(parse).collect::<Result<Vec<_>, _>>()?;
-                if has(ANY_ORDER) {
-                    // Constants leave no choice, so they keep the search small.
-                    items.sort_by_key(|item| !matches!(item, Self::Is(_)));
+                if has(ANY_ORDER_MARKER) {
+                    // Match literals first. They need no backtracking, which keeps the search
+                    // small.
+                    items.sort_by_key(|item| !matches!(item, Self::Literal(_)));
                 }
                 match (all.len(), items.len()) {
                     (1, 1) => Self::Element(Box::new(items.remove(0))),
                     _ => Self::List {
                         items,
-                        has_more: has(MORE),
-                        is_ordered: !has(ANY_ORDER),
+                        has_more: has(REST_MARKER),
+                        is_ordered: !has(ANY_ORDER_MARKER),
                     },
                 }
             }
@@ -91,39 +99,41 @@ impl Pattern {
                 let mut fields = Vec::new();
                 for (name, value) in all {
                     let name = match is_literal(&name.as_str().into()) {
-                        true => Self::Is(name.as_str().into()),
-                        false => Self::text(name),
+                        true => Self::Literal(name.as_str().into()),
+                        false => Self::parse_string(name),
                     };
                     fields.push((name, parse(value)?));
                 }
                 // Comparisons come after the fields that bind their operands.
-                fields.sort_by_key(|(_, field)| field.free_operand(&mut BTreeSet::new()).is_some());
+                fields.sort_by_key(|(_, field)| {
+                    field.first_unbound_operand(&mut BTreeSet::new()).is_some()
+                });
                 Self::Map(fields)
             }
-            other => Self::Is(other.clone()),
+            other => Self::Literal(other.clone()),
         })
     }
 
-    /// Whether a text says how the list around it is compared.
-    pub(crate) fn is_list_mark(text: &str) -> bool {
-        text == MORE || text == ANY_ORDER
+    /// Returns whether `text` is one of the list markers `{...}` and `{any order}`.
+    pub(crate) fn is_list_marker(text: &str) -> bool {
+        text == REST_MARKER || text == ANY_ORDER_MARKER
     }
 
-    fn text(text: &str) -> Self {
-        if !text.contains('{') || !IN_TEXT.is_match(text) {
-            return Self::Is(text.into());
+    fn parse_string(text: &str) -> Self {
+        if !text.contains('{') || !EMBEDDED_VARIABLE_REGEX.is_match(text) {
+            return Self::Literal(text.into());
         }
-        let mut plain = IN_TEXT.split(text).map(str::to_owned);
-        let names = IN_TEXT.find_iter(text);
+        let mut plain = EMBEDDED_VARIABLE_REGEX.split(text).map(str::to_owned);
+        let names = EMBEDDED_VARIABLE_REGEX.find_iter(text);
         let names = names.map(|name| &*name.as_str().trim_matches(['{', '}']).to_owned().leak());
-        Self::Text(plain.next().unwrap_or_default(), names.zip(plain).collect())
+        Self::Interpolated(plain.next().unwrap_or_default(), names.zip(plain).collect())
     }
 
-    /// Visits it and all its parts, in the order in which they are matched.
+    /// Visits the pattern and all of its parts, in matching order.
     pub(crate) fn visit<'a>(&'a self, visitor: &mut dyn FnMut(&'a Self)) {
         visitor(self);
         match self {
-            Self::Is(_) | Self::Variable(_) | Self::Text(..) => {}
+            Self::Literal(_) | Self::Variable(_) | Self::Interpolated(..) => {}
             Self::Element(item) => item.visit(visitor),
             Self::List { items, .. } => items.iter().for_each(|item| item.visit(visitor)),
             Self::Map(fields) => {
@@ -135,65 +145,69 @@ impl Pattern {
         }
     }
 
-    /// The variables of the parts that are chosen.
-    fn names(&self, is_chosen: impl Fn(&Self) -> bool) -> BTreeSet<Name> {
+    /// Returns the variables of the parts for which `predicate` returns true.
+    fn variables_where(&self, predicate: impl Fn(&Self) -> bool) -> BTreeSet<VarName> {
         let mut names = BTreeSet::new();
         self.visit(&mut |part| match part {
-            _ if !is_chosen(part) => {}
+            _ if !predicate(part) => {}
             Self::Variable(variable) => _ = names.insert(variable.name),
-            Self::Text(_, pieces) => names.extend(pieces.iter().map(|(name, _)| name)),
+            Self::Interpolated(_, pieces) => names.extend(pieces.iter().map(|(name, _)| name)),
             _ => {}
         });
         names
     }
 
-    /// All variables that it binds.
-    pub(crate) fn variables(&self) -> BTreeSet<Name> {
-        let mut names = self.names(|_| true);
+    /// Returns all variables that the pattern binds, excluding `_`.
+    pub(crate) fn variables(&self) -> BTreeSet<VarName> {
+        let mut names = self.variables_where(|_| true);
         names.remove(ANONYMOUS);
         names
     }
 
-    /// The variables that are parts of texts, where their values lose their types.
-    pub(crate) fn in_texts(&self) -> BTreeSet<Name> {
-        self.names(|part| matches!(part, Self::Text(..)))
+    /// Returns the variables that are embedded in strings. These are always captured as strings.
+    pub(crate) fn interpolated_variables(&self) -> BTreeSet<VarName> {
+        self.variables_where(|part| matches!(part, Self::Interpolated(..)))
     }
 
-    /// The variables of which it binds lists.
-    pub(crate) fn lists(&self) -> BTreeSet<Name> {
-        self.names(|part| matches!(part, Self::Variable(variable) if variable.is_each))
+    /// Returns the `{name*}` variables, which collect one value per list element.
+    pub(crate) fn list_variables(&self) -> BTreeSet<VarName> {
+        self.variables_where(
+            |part| matches!(part, Self::Variable(variable) if variable.is_repeated),
+        )
     }
 
-    /// Whether it has parts that can be matched but not filled in.
-    pub(crate) fn is_open(&self) -> bool {
-        let mut is_open = self.names(|_| true).contains(ANONYMOUS);
+    /// Returns whether the pattern contains `_`, conditions or list markers. Such a pattern can be
+    /// matched but cannot serve as a template.
+    pub(crate) fn has_wildcards(&self) -> bool {
+        let mut found = self.variables_where(|_| true).contains(ANONYMOUS);
         self.visit(&mut |part| match part {
-            Self::Variable(variable) => is_open |= variable.has_conditions(),
+            Self::Variable(variable) => found |= variable.has_conditions(),
             Self::List {
                 has_more,
                 is_ordered,
                 ..
-            } => is_open |= *has_more || !is_ordered,
+            } => found |= *has_more || !is_ordered,
             _ => {}
         });
-        is_open
+        found
     }
 
-    /// The first variable that a value is compared with before it is bound. Adds what it binds.
-    pub(crate) fn free_operand(&self, bound: &mut BTreeSet<Name>) -> Option<Name> {
+    /// Returns the first variable that is used in a comparison before it is bound. Adds the
+    /// pattern's variables to `bound`.
+    pub(crate) fn first_unbound_operand(&self, bound: &mut BTreeSet<VarName>) -> Option<VarName> {
         let mut free = None;
         self.visit(&mut |part| {
             if let Self::Variable(variable) = part {
                 free = free.or(variable.operands().find(|name| !bound.contains(name)));
             }
-            if let Self::Variable(_) | Self::Text(..) = part {
+            if let Self::Variable(_) | Self::Interpolated(..) = part {
                 bound.extend(part.variables());
             }
         });
         free
     }
 
-    /// The fields of an object whose names are constants.
+    /// Returns the fields that have literal keys. Yields nothing if the pattern is not an object.
     pub(crate) fn fields(&self) -> impl Iterator<Item = (&str, &Self)> + Clone {
         let fields = match self {
             Self::Map(fields) => &fields[..],
@@ -204,21 +218,21 @@ impl Pattern {
             .filter_map(|(name, value)| Some((name.as_str()?, value)))
     }
 
-    /// The pattern of a field.
+    /// Returns the pattern of the field called `name`.
     pub(crate) fn field(&self, name: &str) -> Option<&Self> {
         Some(self.fields().find(|(other, _)| *other == name)?.1)
     }
 
-    /// The text that it is, if it is a constant.
+    /// Returns the string if the pattern is a string literal.
     pub(crate) fn as_str(&self) -> Option<&str> {
         match self {
-            Self::Is(value) => value.as_str(),
+            Self::Literal(value) => value.as_str(),
             _ => None,
         }
     }
 
-    /// The `type` of a message, if it is a constant.
-    pub(crate) fn kind(&self) -> Option<&str> {
+    /// Returns the message's `type` field if it is a string literal.
+    pub(crate) fn message_type(&self) -> Option<&str> {
         self.field("type")?.as_str()
     }
 }

@@ -1,124 +1,136 @@
-//! What an answer, or none, says about its operation.
+//! Determines the outcome of an operation from its HTTP response, or from the lack of one.
 
 use checker::run::OpError;
 use serde_json::{Value, json};
 
-use super::mapping::{Mapping, Op};
-use crate::generator::Answer;
-use crate::operations::Meaning;
+use super::mapping::{HttpMapping, KvOp};
+use crate::generator::OpOutcome;
+use crate::operations::ResponseKind;
 
-/// An answer as it was received.
+/// An HTTP response.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct HttpAnswer {
-    /// 200, ...
+pub struct HttpResponse {
+    /// The status code.
     pub status: u16,
-    /// Names, in any case, and values.
+    /// Header names and values. Names may be in any case.
     pub headers: Vec<(String, String)>,
     /// The body.
     pub body: Vec<u8>,
 }
 
-/// Why there is no answer.
+/// The reason that a request got no HTTP response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NoAnswer {
-    /// There was no connection, so nothing was sent.
+pub enum HttpRequestError {
+    /// The connection was refused, so nothing was sent.
     Refused,
-    /// It did not come in time.
-    Late {
+    /// The response did not arrive in time.
+    Timeout {
         /// The timeout, in milliseconds.
         timeout_ms: u64,
     },
-    /// The connection broke.
-    Broken,
-    /// What came is not HTTP.
+    /// The connection was closed or reset before the response arrived.
+    ConnectionLost,
+    /// The response is not valid HTTP.
     NotHttp,
 }
 
-/// How an operation ended.
+/// The outcome of an operation, and the version that the store reported.
 #[derive(Debug, Clone, PartialEq)]
-pub struct End {
-    /// The result; null for a read of a key that was never written.
-    pub answer: Answer,
-    /// The version of the value, where the answer has it.
+pub struct OpCompletion {
+    /// The outcome. A read of a key that was never written returns null.
+    pub outcome: OpOutcome,
+    /// The version of the value, if the response included one.
     pub version: Option<Value>,
 }
 
-impl From<Answer> for End {
-    fn from(answer: Answer) -> Self {
+impl From<OpOutcome> for OpCompletion {
+    fn from(outcome: OpOutcome) -> Self {
         Self {
-            answer,
+            outcome,
             version: None,
         }
     }
 }
 
-/// Answers of a server that gave up waiting: it may go on all the same.
-const MAY_GO_ON: [u16; 2] = [408, 499];
+/// The 4xx statuses that indicate a timeout. The server may still apply the request.
+const TIMEOUT_STATUSES: [u16; 2] = [408, 499];
 
-impl Mapping {
-    /// How an operation ended, by the response to its request.
+impl HttpMapping {
+    /// Returns the outcome of `op`, given the response to its request.
     ///
-    /// Where no pattern fits, a write that was answered 4xx, or never sent, did not happen; all
-    /// others may have. A read that has no answer says nothing, so it failed.
+    /// If no pattern matches, a write definitely failed if it was never sent or got a 4xx status
+    /// other than a timeout. Any other write is indeterminate. An unsuccessful read always counts
+    /// as failed, because it has no effect.
     #[must_use]
-    pub fn end(&self, op: &Op, response: &Result<HttpAnswer, NoAnswer>) -> End {
+    pub fn classify_response(
+        &self,
+        op: &KvOp,
+        response: &Result<HttpResponse, HttpRequestError>,
+    ) -> OpCompletion {
         let answer = match response {
             Ok(answer) => answer,
-            Err(why) => return without(op, why),
+            Err(error) => return classify_request_error(op, error),
         };
-        let (exchange, mut error) = (self.exchange(op), answer.refusal());
-        let has_failed = match exchange.understand(&answer.to_value(), &op.known()) {
-            Some((Meaning::Ok, told)) => {
-                // Go writes an empty text for an absent value; clients never write one.
-                let value = told
+        let (exchange, mut error) = (self.exchange(op), answer.to_op_error());
+        let has_failed = match exchange.match_response(&answer.to_value(), &op.bindings()) {
+            Some((ResponseKind::Ok, captured)) => {
+                // Go encodes an absent value as an empty string, which clients never write.
+                let value = captured
                     .get("value")
                     .filter(|value| !value.is_null() && *value != "");
-                return End {
-                    answer: Answer::Ok(value.cloned().unwrap_or_default()),
-                    version: value.and(told.get("version")).cloned(),
+                return OpCompletion {
+                    outcome: OpOutcome::Ok(value.cloned().unwrap_or_default()),
+                    version: value.and(captured.get("version")).cloned(),
                 };
             }
-            Some((meaning, _)) => meaning == Meaning::Fail,
+            Some((meaning, _)) => meaning == ResponseKind::Fail,
             None if (200..300).contains(&answer.status) => {
-                let wrong = exchange.answers[0]
+                let comparisons = exchange.responses[0]
                     .1
-                    .compare(&answer.to_value(), &op.known());
-                for field in wrong.iter().filter(|field| !field.fits) {
+                    .compare(&answer.to_value(), &op.bindings());
+                for field in comparisons.iter().filter(|field| !field.is_match) {
                     error.text += &format!(" without {} in `{}`", field.expected, field.path);
                 }
                 error.name = "malformed-answer".to_owned();
                 false
             }
-            None => (400..500).contains(&answer.status) && !MAY_GO_ON.contains(&answer.status),
+            None => {
+                (400..500).contains(&answer.status) && !TIMEOUT_STATUSES.contains(&answer.status)
+            }
         };
         match has_failed || op.value.is_none() {
-            true => Answer::Fail(error).into(),
-            false => Answer::Info(error).into(),
+            true => OpOutcome::Fail(error).into(),
+            false => OpOutcome::Info(error).into(),
         }
     }
 }
 
-fn without(op: &Op, why: &NoAnswer) -> End {
-    let (name, text) = match why {
-        NoAnswer::Refused => ("refused", "nobody accepted the connection".to_owned()),
-        NoAnswer::Late { timeout_ms } => ("timeout", format!("no answer within {timeout_ms} ms")),
-        NoAnswer::Broken => ("reset", "the connection broke before the answer".to_owned()),
-        NoAnswer::NotHttp => ("malformed-answer", "what came is not HTTP".to_owned()),
+fn classify_request_error(op: &KvOp, cause: &HttpRequestError) -> OpCompletion {
+    let (name, text) = match cause {
+        HttpRequestError::Refused => ("refused", "nobody accepted the connection".to_owned()),
+        HttpRequestError::Timeout { timeout_ms } => {
+            ("timeout", format!("no answer within {timeout_ms} ms"))
+        }
+        HttpRequestError::ConnectionLost => {
+            ("reset", "the connection broke before the answer".to_owned())
+        }
+        HttpRequestError::NotHttp => ("malformed-answer", "what came is not HTTP".to_owned()),
     };
     let error = OpError {
         code: None,
         name: name.to_owned(),
         text,
     };
-    let may_have_happened = op.value.is_some() && *why != NoAnswer::Refused;
+    let may_have_happened = op.value.is_some() && *cause != HttpRequestError::Refused;
     match may_have_happened {
-        true => Answer::Info(error).into(),
-        false => Answer::Fail(error).into(),
+        true => OpOutcome::Info(error).into(),
+        false => OpOutcome::Fail(error).into(),
     }
 }
 
-impl HttpAnswer {
-    /// As patterns see it: the body is JSON, or else a text without white space at its ends.
+impl HttpResponse {
+    /// Converts the response to the JSON form that patterns match. A body that is not JSON becomes
+    /// a trimmed string.
     fn to_value(&self) -> Value {
         let text = || String::from_utf8_lossy(&self.body).trim().into();
         let body: Value = serde_json::from_slice(&self.body).unwrap_or_else(|_| text());
@@ -129,20 +141,21 @@ impl HttpAnswer {
         json!({"status": self.status, "headers": headers.collect::<Value>(), "body": body})
     }
 
-    fn refusal(&self) -> OpError {
+    fn to_op_error(&self) -> OpError {
         OpError {
             code: Some(i64::from(self.status)),
             name: "status".to_owned(),
-            text: format!("answered {}{}", self.status, self.quoted()),
+            text: format!("answered {}{}", self.status, self.body_excerpt()),
         }
     }
 
-    /// The beginning of the body.
-    fn quoted(&self) -> String {
-        const SHOWN: usize = 60;
+    /// Returns the start of the body in backticks, with a leading space. Returns an empty string if
+    /// the body is blank.
+    fn body_excerpt(&self) -> String {
+        const MAX_CHARS: usize = 60;
         let text = String::from_utf8_lossy(&self.body);
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        match text.char_indices().nth(SHOWN) {
+        match text.char_indices().nth(MAX_CHARS) {
             _ if text.is_empty() => String::new(),
             Some((end, _)) => format!(" `{}...`", &text[..end]),
             None => format!(" `{text}`"),

@@ -1,66 +1,66 @@
-//! What clients do: they read, and write values that no other operation writes.
+//! Generates client operations: reads, and writes of unique values.
 
-use super::mapping::Op;
+use super::mapping::KvOp;
 use super::settings::Settings;
-use crate::random::{Seed, Stream};
-use crate::values::plain_key;
+use crate::random::{RandomStream, Seed};
+use crate::values::nth_ascii_key;
 
 /// The next operation of a client.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Turn {
-    /// Time since the previous operation was due, in seconds.
-    pub pause_s: f64,
-    /// The replica: a position in [`super::ClientSetup::to`].
-    pub to: usize,
+pub struct ScheduledOp {
+    /// The delay after the previous operation's scheduled time, in seconds.
+    pub delay_s: f64,
+    /// The target replica, as an index into [`super::ClientSetup::to`].
+    pub replica: usize,
     /// The operation.
-    pub op: Op,
+    pub op: KvOp,
 }
 
-/// A client. Its operations depend only on the seed.
+/// The operation generator of one client. Its output is determined by the settings and the seed.
 #[derive(Debug)]
 pub struct Client {
     name: String,
-    replicas: usize,
-    reads: f64,
-    keys: u64,
-    pause_s: f64,
-    stream: Stream,
-    turns: usize,
-    writes: u64,
+    replica_count: usize,
+    read_fraction: f64,
+    key_count: u64,
+    mean_delay_s: f64,
+    stream: RandomStream,
+    op_count: usize,
+    write_count: u64,
 }
 
 impl Client {
-    /// The client of this number in the settings.
+    /// Creates the generator for `settings.clients[index]`.
     #[must_use]
-    pub fn new(settings: &Settings, number: usize, seed: Seed) -> Self {
-        let setup = &settings.clients[number];
+    pub fn new(settings: &Settings, index: usize, seed: Seed) -> Self {
+        let setup = &settings.clients[index];
         Self {
             name: setup.name.clone(),
-            replicas: setup.to.len().max(1),
-            reads: setup.reads,
-            keys: settings.keys.max(1),
-            pause_s: settings.pause_s(),
+            replica_count: setup.to.len().max(1),
+            read_fraction: setup.reads,
+            key_count: settings.keys.max(1),
+            mean_delay_s: settings.mean_delay_s(),
             stream: seed.stream(&format!("client/{}", setup.name)),
-            turns: 0,
-            writes: 0,
+            op_count: 0,
+            write_count: 0,
         }
     }
 
-    /// The next operation; there always is one.
-    pub fn turn(&mut self) -> Turn {
-        let pause_s = self.stream.exponential(self.pause_s);
-        let key = plain_key(self.stream.below(self.keys) as usize);
-        let is_read = self.stream.probability(self.reads);
+    /// Generates the next operation. The sequence is infinite.
+    pub fn next_op(&mut self) -> ScheduledOp {
+        let delay_s = self.stream.exponential(self.mean_delay_s);
+        let key = nth_ascii_key(self.stream.below(self.key_count) as usize);
+        let is_read = self.stream.random_bool(self.read_fraction);
         let value = (!is_read).then(|| {
-            self.writes += 1;
-            format!("{}-{}", self.name, self.writes)
+            self.write_count += 1;
+            format!("{}-{}", self.name, self.write_count)
         });
-        let to = self.turns % self.replicas;
-        self.turns += 1;
-        Turn {
-            pause_s,
-            to,
-            op: Op { key, value },
+        let replica = self.op_count % self.replica_count;
+        self.op_count += 1;
+        ScheduledOp {
+            delay_s,
+            replica,
+            op: KvOp { key, value },
         }
     }
 }

@@ -1,8 +1,8 @@
-//! `consistency`: which level held.
+//! The `consistency` check, which determines the consistency levels that the history satisfies.
 
 use checker::Verdict;
 use checker::judge::{
-    LevelReport, LevelResult, ModelKind, Settings as ForJudge, Violation, level_report,
+    LevelReport, LevelResult, ModelKind, Settings as ForJudge, Violation, build_level_report,
 };
 use checker::levels::Level;
 use checker::recorded::{History, HistoryBuilder};
@@ -11,69 +11,70 @@ use checker::search::Budget;
 use serde_json::{Map, Value};
 
 use super::settings::Settings;
-use super::{Done, events, progress, sentences, ties};
+use super::{CompletedOp, progress, sentences, ties, to_events};
 use crate::Event;
 
-/// The check's name.
+/// The name of the check.
 const NAME: &str = "consistency";
-/// The levels that are always named, weaker ones first.
-const TOLD: [Level; 3] = [Level::Regular, Level::MonotonicReads, Level::Linearizable];
+/// The levels that the summary always mentions, weakest first.
+const REPORTED_LEVELS: [Level; 3] = [Level::Regular, Level::MonotonicReads, Level::Linearizable];
 
-pub(super) fn check(settings: &Settings, ops: &[Done]) -> CheckResult {
-    let result = match judged(ops) {
-        Ok(judged) => judged.result(settings, ops),
-        Err(why) => CheckResult::unknown(NAME, why),
+/// Checks `ops` against the consistency level that `settings` requires.
+pub(super) fn check(settings: &Settings, ops: &[CompletedOp]) -> CheckResult {
+    let result = match analyze(ops) {
+        Ok(analysis) => analysis.to_check_result(settings, ops),
+        Err(reason) => CheckResult::unknown(NAME, reason),
     };
-    result.with_figure("level", settings.level.word())
+    result.with_stat("level", settings.level.as_str())
 }
 
-/// What is known of a history.
-struct Judged {
+/// A history and its result for each consistency level.
+struct Analysis {
     history: History,
     level_report: LevelReport,
 }
 
-fn judged(ops: &[Done]) -> Result<Judged, String> {
-    let counts = progress::Counts::of(ops);
-    if counts.acknowledged == 0 || counts.found == 0 {
+fn analyze(ops: &[CompletedOp]) -> Result<Analysis, String> {
+    let counts = progress::OpCounts::from_ops(ops);
+    if counts.ok_writes == 0 || counts.reads_with_value == 0 {
         return Err(
             "Could not check consistency: no write was acknowledged, or no read returned a value."
                 .to_owned(),
         );
     }
-    let history = history(ops)?;
-    let level_report = level_report(&history, &ForJudge::default(), None, &Budget::AMPLE)
-        .map_err(|misfit| misfit.to_string())?;
-    match &level_report.unknown {
+    let history = build_history(ops)?;
+    let level_report = build_level_report(&history, &ForJudge::default(), None, &Budget::DEFAULT)
+        .map_err(|error| error.to_string())?;
+    match &level_report.unknown_reason {
         Some(why) => Err(format!("Could not check consistency: {why}.")),
-        None => Ok(Judged {
+        None => Ok(Analysis {
             history,
             level_report,
         }),
     }
 }
 
-fn history(ops: &[Done]) -> Result<History, String> {
+fn build_history(ops: &[CompletedOp]) -> Result<History, String> {
     let mut builder = HistoryBuilder::default();
-    for event in events(ops) {
-        let taken = match &event {
+    for event in to_events(ops) {
+        let result = match &event {
             Event::Invoke(op) => builder.invoke(op),
             Event::Complete(op) => builder.complete(op),
             _ => Ok(()),
         };
-        taken.map_err(|problem| format!("Invalid history: {problem}"))?;
+        result.map_err(|problem| format!("Invalid history: {problem}"))?;
     }
     Ok(builder.finish())
 }
 
-impl Judged {
+impl Analysis {
     fn holds(&self, level: Level) -> Option<bool> {
         self.level_report.level(level).and_then(|level| level.holds)
     }
 
-    fn result(&self, settings: &Settings, ops: &[Done]) -> CheckResult {
-        let mut findings = ties::find(ops);
-        let ties = findings.len();
+    fn to_check_result(&self, settings: &Settings, ops: &[CompletedOp]) -> CheckResult {
+        let mut anomalies = ties::find(ops);
+        let ties = anomalies.len();
         let required = settings.level;
         let verdict = match self.holds(required) {
             Some(false) => Verdict::Invalid,
@@ -85,20 +86,20 @@ impl Judged {
             && let Some(violation) = self.violation(required)
         {
             let is_regular = self.holds(Level::Regular) == Some(true);
-            let mut anomaly = anomaly(&violation, ops);
-            anomaly.summary += sentences::cause(required, is_regular);
-            findings.insert(0, anomaly);
+            let mut anomaly = to_anomaly(&violation, ops);
+            anomaly.summary += sentences::possible_causes(required, is_regular);
+            anomalies.insert(0, anomaly);
         }
-        findings.truncate(CheckResult::MAX_ANOMALIES);
-        let tie = findings.iter().find(|found| found.kind == ties::KIND);
+        anomalies.truncate(CheckResult::MAX_ANOMALIES);
+        let tie = anomalies.iter().find(|found| found.kind == ties::KIND);
         let tie = tie.map(|tie| tie.summary.clone());
         let levels = Some(self.summary(required));
         let staleness = self
             .level_report
             .staleness
             .as_ref()
-            .and_then(sentences::staleness);
-        // What decides comes first.
+            .and_then(sentences::describe_staleness);
+        // Put the reason for the verdict first.
         let summary = match self.holds(required) {
             Some(true) => [tie, levels, staleness],
             _ => [levels, staleness, tie],
@@ -106,86 +107,92 @@ impl Judged {
         let summary: Vec<String> = summary.into_iter().flatten().collect();
         let result = CheckResult {
             verdict,
-            anomalies: findings,
+            anomalies,
             ..CheckResult::valid(NAME, summary.join(" "))
         };
-        self.with_figures(result, ops)
-            .with_figure("version_ties", ties)
+        self.with_stats(result, ops).with_stat("version_ties", ties)
     }
 
-    /// Which levels held, and why the one that matters most did not.
+    /// Lists the levels that held and explains the most relevant violation.
     fn summary(&self, required: Level) -> String {
-        let mut levels = TOLD.to_vec();
+        let mut levels = REPORTED_LEVELS.to_vec();
         if !levels.contains(&required) {
             levels.insert(0, required);
         }
         if self.holds(Level::Linearizable) == Some(true) {
-            return sentences::linearizable(required);
+            return sentences::describe_linearizable(required);
         }
-        let of = |holds| {
+        let levels_where = |holds| {
             let levels = levels.iter().copied();
             levels.filter(|level| self.holds(*level) == holds).collect()
         };
-        let (held, broken, open): (Vec<Level>, Vec<Level>, Vec<Level>) =
-            (of(Some(true)), of(Some(false)), of(None));
-        let telling = broken.iter().find(|level| **level == required);
-        let telling = telling.or(broken.first());
-        let why = telling.and_then(|level| self.violation(*level));
-        let why = why.map(|violation| violation.summary);
-        let level = |level: &Level| {
+        let (held, violated, unknown): (Vec<Level>, Vec<Level>, Vec<Level>) = (
+            levels_where(Some(true)),
+            levels_where(Some(false)),
+            levels_where(None),
+        );
+        let most_relevant = violated.iter().find(|level| **level == required);
+        let most_relevant = most_relevant.or(violated.first());
+        let explanation = most_relevant.and_then(|level| self.violation(*level));
+        let explanation = explanation.map(|violation| violation.summary);
+        let unknown_reason = |level: &Level| {
             self.level_report
                 .level(*level)
-                .and_then(|r| r.unknown.clone())
+                .and_then(|r| r.unknown_reason.clone())
         };
-        let lacking = open.first().and_then(level);
-        sentences::levels(&held, (&broken, why), (&open, lacking))
+        let reason = unknown.first().and_then(unknown_reason);
+        sentences::describe_levels(&held, (&violated, explanation), (&unknown, reason))
     }
 
-    /// Why a level does not hold.
+    /// Returns a violation of `level`, if there is one.
     fn violation(&self, level: Level) -> Option<Violation> {
-        let of_rung = |level: &LevelResult| level.violation.clone();
-        let weaker = self.level_report.level(level).and_then(of_rung);
+        let level_violation = |level: &LevelResult| level.violation.clone();
+        let weaker = self.level_report.level(level).and_then(level_violation);
         if level != Level::Linearizable {
             return weaker;
         }
-        // That of one key is shorter.
-        let judgement = ModelKind::Kv.judge(&ForJudge::default(), &self.history, &Budget::AMPLE);
-        let violation = judgement.ok()?.violations.into_iter().next();
+        // Prefer a single-key witness, which is shorter.
+        let report = ModelKind::Kv.check(&ForJudge::default(), &self.history, &Budget::DEFAULT);
+        let violation = report.ok()?.violations.into_iter().next();
         violation.or(weaker)
     }
 
-    fn with_figures(&self, result: CheckResult, ops: &[Done]) -> CheckResult {
-        let counts = progress::Counts::of(ops);
+    fn with_stats(&self, result: CheckResult, ops: &[CompletedOp]) -> CheckResult {
+        let counts = progress::OpCounts::from_ops(ops);
         let levels = self.level_report.levels.iter();
         let levels: Map<String, Value> = levels
-            .map(|level| (level.level.word().to_owned(), Value::from(level.holds)))
+            .map(|level| (level.level.as_str().to_owned(), Value::from(level.holds)))
             .collect();
-        let strongest = self.level_report.strongest.iter().map(|level| level.word());
+        let strongest = self
+            .level_report
+            .strongest
+            .iter()
+            .map(|level| level.as_str());
         let result = result
-            .with_figure("levels", levels)
-            .with_figure("strongest", strongest.collect::<Vec<_>>())
-            .with_figure("writes_acknowledged", counts.acknowledged)
-            .with_figure("reads_answered", counts.read);
+            .with_stat("levels", levels)
+            .with_stat("strongest", strongest.collect::<Vec<_>>())
+            .with_stat("writes_acknowledged", counts.ok_writes)
+            .with_stat("reads_answered", counts.ok_reads);
         let Some(staleness) = &self.level_report.staleness else {
             return result;
         };
         let ms = |ns: u64| ns as f64 / 1e6;
         result
-            .with_figure("quorum_visible_reads", staleness.quorum_visible_reads())
-            .with_figure("stale_reads", staleness.stale_reads)
-            .with_figure("inversions", staleness.inversions)
-            .with_figure("versions_behind_p99", staleness.versions.p99)
-            .with_figure("versions_behind_max", staleness.versions.max)
-            .with_figure("behind_p99_ms", ms(staleness.behind_ns.p99))
-            .with_figure("behind_max_ms", ms(staleness.behind_ns.max))
+            .with_stat("quorum_visible_reads", staleness.quorum_visible_reads())
+            .with_stat("stale_reads", staleness.stale_reads)
+            .with_stat("inversions", staleness.inversions)
+            .with_stat("versions_behind_p99", staleness.version_lag.p99)
+            .with_stat("versions_behind_max", staleness.version_lag.max)
+            .with_stat("behind_p99_ms", ms(staleness.time_lag_ns.p99))
+            .with_stat("behind_max_ms", ms(staleness.time_lag_ns.max))
     }
 }
 
-fn anomaly(violation: &Violation, ops: &[Done]) -> Anomaly {
+fn to_anomaly(violation: &Violation, ops: &[CompletedOp]) -> Anomaly {
     let sentences = std::iter::once(&violation.summary).chain(&violation.steps);
     let sentences: Vec<&str> = sentences.map(String::as_str).collect();
     let anomaly = Anomaly::new(violation.kind, sentences.join(" "));
-    let proof = violation.proof.iter();
-    let proof = proof.filter_map(|op| ops.get(*op as usize));
-    proof.fold(anomaly, |anomaly, done| anomaly.with_op(&done.op))
+    let witness = violation.witness.iter();
+    let witness = witness.filter_map(|op| ops.get(*op as usize));
+    witness.fold(anomaly, |anomaly, done| anomaly.with_op(&done.op))
 }

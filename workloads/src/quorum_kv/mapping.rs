@@ -1,34 +1,34 @@
-//! Operations as HTTP, by the templates of workload files.
+//! Converts operations to HTTP requests, using the same templates as workload files.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::operations::{Exchange, Meaning, WrittenExchange};
-use crate::pattern::{Known, text_of};
+use crate::operations::{Exchange, RawExchange, ResponseKind};
+use crate::pattern::{OwnedBindings, to_plain_string};
 use crate::toml_file::TomlFile;
 
 /// An operation on a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Op {
+pub struct KvOp {
     /// The key.
     pub key: String,
-    /// The value to be written; none for a read.
+    /// The value to write, or `None` for a read.
     pub value: Option<String>,
 }
 
-impl Op {
-    /// Its function in histories.
+impl KvOp {
+    /// Returns the function name recorded in histories: `read` or `write`.
     #[must_use]
-    pub fn f(&self) -> &'static str {
+    pub fn function_name(&self) -> &'static str {
         match self.value {
             Some(_) => "write",
             None => "read",
         }
     }
 
-    /// Its variables.
-    pub(super) fn known(&self) -> Known {
+    /// Returns the bindings of `{key}` and, for a write, `{value}`.
+    pub(super) fn bindings(&self) -> OwnedBindings {
         let value = self.value.as_deref().map(|value| ("value", value.into()));
         value
             .into_iter()
@@ -40,37 +40,37 @@ impl Op {
 /// The HTTP requests that write to and read from the store.
 #[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
 #[serde(default)]
-pub(crate) struct WrittenMapping {
+pub(crate) struct RawHttpMapping {
     /// The request that writes {value} to {key}. Its response may capture a {version}.
-    write: WrittenExchange,
+    write: RawExchange,
     /// The request that reads {key}. Its response captures the {value}, if there is one, and may
     /// capture a {version}.
-    read: WrittenExchange,
+    read: RawExchange,
 }
 
-/// How a store is written and read.
+/// The HTTP request templates and response patterns for writing to and reading from a store.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Mapping {
+pub struct HttpMapping {
     pub(crate) write: Exchange,
     pub(crate) read: Exchange,
 }
 
-/// What is sent.
+/// An HTTP request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
     /// The method.
     pub method: String,
-    /// Path and query.
+    /// The path and query string.
     pub path: String,
-    /// Names and values, with the `Content-Type` of a body.
+    /// Header names and values, including `Content-Type` if there is a body.
     pub headers: Vec<(String, String)>,
     /// The body.
     pub body: String,
 }
 
-impl WrittenMapping {
-    /// What is not said is as the reference replicas have it.
-    pub(crate) fn read(&self, file: &mut TomlFile<'_>) -> Mapping {
+impl RawHttpMapping {
+    /// Parses the mapping. Omitted parts default to the API of the reference replicas.
+    pub(crate) fn parse(&self, file: &mut TomlFile<'_>) -> HttpMapping {
         let put = json!({"method": "PUT", "path": "/kv/{key}", "body": "{value}"});
         let stored = json!([{}, {"body": {"version": "{version}"}}]);
         let get = json!({"method": "GET", "path": "/kv/{key}"});
@@ -79,27 +79,28 @@ impl WrittenMapping {
             {"body": {"value": "{value}", "version": "{version}"}},
             {"status": 404},
         ]);
-        Mapping {
+        HttpMapping {
             write: self
                 .write
-                .read(&mut file.at("workload.write"), [&put, &stored]),
+                .parse(&mut file.cursor("workload.write"), [&put, &stored]),
             read: self
                 .read
-                .read(&mut file.at("workload.read"), [&get, &found]),
+                .parse(&mut file.cursor("workload.read"), [&get, &found]),
         }
     }
 }
 
-impl Default for Mapping {
+impl Default for HttpMapping {
     fn default() -> Self {
-        let usual = TomlFile::read("", |file, written: WrittenMapping| written.read(file));
-        usual.expect("the usual messages have no mistakes")
+        let mapping = TomlFile::parse("", |file, raw: RawHttpMapping| raw.parse(file));
+        mapping.expect("the default mapping is valid")
     }
 }
 
-impl Mapping {
-    /// What is written and read has to stand in the messages.
-    pub(crate) fn check(&self, file: &mut TomlFile<'_>) {
+impl HttpMapping {
+    /// Checks that the requests use exactly the required variables and that reads capture
+    /// `{value}`.
+    pub(crate) fn validate(&self, file: &mut TomlFile<'_>) {
         for (f, exchange, names) in [
             ("write", &self.write, &["key", "value"][..]),
             ("read", &self.read, &["key"]),
@@ -110,17 +111,22 @@ impl Mapping {
                      {{{}}}",
                     names.join("}, {")
                 );
-                file.at(&format!("workload.{f}")).error("invoke", error);
+                file.cursor(&format!("workload.{f}")).error("invoke", error);
             }
         }
-        if !self.read.told(Meaning::Ok).contains("value") {
+        if !self
+            .read
+            .response_variables(ResponseKind::Ok)
+            .contains("value")
+        {
             let error = "the response does not capture the value: put \"{value}\" where it \
                          appears, as in ok = [{ body = \"{value}\" }, { status = 404 }]";
-            file.at("workload.read").error("ok", error);
+            file.cursor("workload.read").error("ok", error);
         }
     }
 
-    pub(super) fn exchange(&self, op: &Op) -> &Exchange {
+    /// Returns the write or read exchange, depending on `op`.
+    pub(super) fn exchange(&self, op: &KvOp) -> &Exchange {
         if op.value.is_some() {
             &self.write
         } else {
@@ -128,20 +134,20 @@ impl Mapping {
         }
     }
 
-    /// An operation as a request. Keys and values are letters, digits and hyphens: they need no
-    /// escapes in paths, nor in JSON.
+    /// Builds the HTTP request for `op`. Keys and values contain only letters, digits and hyphens,
+    /// so they need no escaping in paths or JSON.
     #[must_use]
-    pub fn request(&self, op: &Op) -> HttpRequest {
-        let request = self.exchange(op).invoke.fill(&op.known());
+    pub fn build_request(&self, op: &KvOp) -> HttpRequest {
+        let request = self.exchange(op).invoke.fill(&op.bindings());
         let [method, path, body] = ["method", "path", "body"]
-            .map(|part| request.get(part).map(text_of).unwrap_or_default());
+            .map(|part| request.get(part).map(to_plain_string).unwrap_or_default());
         let headers = request
             .get("headers")
             .and_then(Value::as_object)
             .into_iter()
             .flatten();
         let mut headers: Vec<_> = headers
-            .map(|(name, value)| (name.clone(), text_of(value)))
+            .map(|(name, value)| (name.clone(), to_plain_string(value)))
             .collect();
         let content_type = match body.trim_start().chars().next() {
             _ if headers
@@ -164,12 +170,12 @@ impl Mapping {
     }
 }
 
-/// Method and path of a request, for sentences.
+/// Returns the method and path of a request, for use in messages.
 pub(super) fn request_line(exchange: &Exchange) -> String {
-    let request = exchange.invoke.example(&Known::default());
+    let request = exchange.invoke.to_example(&OwnedBindings::default());
     format!(
         "{} {}",
-        text_of(&request["method"]),
-        text_of(&request["path"])
+        to_plain_string(&request["method"]),
+        to_plain_string(&request["path"])
     )
 }

@@ -1,16 +1,17 @@
-//! `quorum-kv` over HTTP: clients of the harness write and read the keys of a replicated store, and
-//! their history is judged by the levels of consistency of the `checker`.
+//! The `quorum-kv` workload. HTTP clients read and write a replicated key-value store, and the
+//! history is checked against the checker's consistency levels.
 //!
 //! ```text
 //! Client ──► Op ──► Mapping ──► HttpRequest ~~~ network ~~~► HttpAnswer ──► End ──► Done ──► judge
 //! ```
 //!
-//! - `settings`: what a scenario says about all of it.
-//! - `clients`: the operations, drawn from the seed.
-//! - `mapping`: operations as requests; `answer`: what an answer says about its operation.
-//! - `consistency`, `sentences`: which levels held, and why not a higher one.
-//! - `ties`: versions that name two values.
-//! - `progress`: whether anything was tested at all.
+//! - `settings`: the workload's configuration in a scenario.
+//! - `clients`: generates operations from the seed.
+//! - `mapping`: converts operations to requests.
+//! - `response`: converts responses to outcomes.
+//! - `consistency` and `messages`: determine and explain which levels held.
+//! - `ties`: detects versions that identify two different values.
+//! - `progress`: checks that enough operations succeeded.
 
 mod answer;
 mod clients;
@@ -23,9 +24,9 @@ mod settings;
 mod tests;
 mod ties;
 
-pub use answer::{End, HttpAnswer, NoAnswer};
-pub use clients::{Client, Turn};
-pub use mapping::{HttpRequest, Mapping, Op};
+pub use answer::{HttpRequestError, HttpResponse, OpCompletion};
+pub use clients::{Client, ScheduledOp};
+pub use mapping::{HttpMapping, HttpRequest, KvOp};
 pub use settings::{ClientSetup, Settings};
 
 use checker::Verdict;
@@ -37,19 +38,19 @@ use crate::Event;
 /// The workload's name in scenario files.
 pub const NAME: &str = "quorum-kv";
 
-/// An operation that has completed.
+/// A completed operation and the version that the store reported for it.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Done {
+pub struct CompletedOp {
     /// The operation.
     pub op: Operation,
-    /// The version of its value, where the answer had it.
+    /// The version of the value, if the response included one.
     pub version: Option<Value>,
 }
 
-/// The invocations and completions of operations, in the order in which they were recorded.
+/// Returns the invocation and completion events of `ops`, in history order.
 #[must_use]
-pub fn events(ops: &[Done]) -> Vec<Event> {
-    let both = |Done { op, .. }: &Done| {
+pub fn to_events(ops: &[CompletedOp]) -> Vec<Event> {
+    let op_events = |CompletedOp { op, .. }: &CompletedOp| {
         let invoked = Event::Invoke(Box::new(op.invocation.clone()));
         let completed = Event::Complete(Box::new(op.clone()));
         [
@@ -57,21 +58,20 @@ pub fn events(ops: &[Done]) -> Vec<Event> {
             (op.completion.index, completed),
         ]
     };
-    let mut events: Vec<(u64, Event)> = ops.iter().flat_map(both).collect();
+    let mut events: Vec<(u64, Event)> = ops.iter().flat_map(op_events).collect();
     events.sort_unstable_by_key(|(index, _)| *index);
     events.into_iter().map(|(_, event)| event).collect()
 }
 
-/// Judges operations, which are sorted by invocation: whether the store answered, and how
-/// consistent it was.
+/// Runs the `progress` and `consistency` checks. `ops` must be sorted by invocation.
 #[must_use]
-pub fn judge(settings: &Settings, ops: &[Done]) -> Vec<CheckResult> {
+pub fn check(settings: &Settings, ops: &[CompletedOp]) -> Vec<CheckResult> {
     let progress = progress::check(settings, ops);
     let consistency = consistency::check(settings, ops);
-    // A store that answers next to nothing is consistent easily.
-    let is_worth_it = [&progress, &consistency].map(|check| check.verdict) == [Verdict::Valid; 2];
+    // A store that rarely responds is trivially consistent, so points require both checks to pass.
+    let both_valid = [&progress, &consistency].map(|check| check.verdict) == [Verdict::Valid; 2];
     let consistency = consistency
-        .with_figure("points", if is_worth_it { settings.points } else { 0 })
-        .with_figure("max_points", settings.points);
+        .with_stat("points", if both_valid { settings.points } else { 0 })
+        .with_stat("max_points", settings.points);
     vec![progress, consistency]
 }

@@ -1,85 +1,94 @@
-//! Levels and violations in the words of clients.
+//! User-facing descriptions of consistency levels and violations.
 
-use crate::words::counted;
+use crate::words::pluralize;
 use checker::levels::{Level, Staleness};
 
-/// What a level is called in a sentence.
-fn phrase(level: Level) -> String {
+/// Returns the name of a level as a noun phrase.
+fn level_name(level: Level) -> String {
     match level {
         Level::Linearizable => "linearizability".to_owned(),
         Level::Regular => "quorum visibility".to_owned(),
         Level::Sequential | Level::Causal | Level::Eventual => {
-            format!("{} consistency", level.word())
+            format!("{} consistency", level.as_str())
         }
-        other => other.word().replace('-', " "),
+        other => other.as_str().replace('-', " "),
     }
 }
 
-/// The highest level held.
-pub(super) fn linearizable(required: Level) -> String {
-    let enough = match required {
+/// Returns the summary for a linearizable history.
+pub(super) fn describe_linearizable(required: Level) -> String {
+    let suffix = match required {
         Level::Linearizable => "",
         _ => ", which is stronger than required",
     };
-    format!("The store was linearizable{enough}: every read returned the latest write.")
+    format!("The store was linearizable{suffix}: every read returned the latest write.")
 }
 
-/// Levels that hold, levels that do not and why, and levels of which it is not known and why.
-pub(super) fn levels(
+/// Describes the levels that hold, are violated or could not be checked, with an explanation for
+/// the last two groups.
+pub(super) fn describe_levels(
     held: &[Level],
-    (broken, why): (&[Level], Option<String>),
-    (open, lacking): (&[Level], Option<String>),
+    (violated, explanation): (&[Level], Option<String>),
+    (unknown, unknown_reason): (&[Level], Option<String>),
 ) -> String {
     let mut parts = Vec::new();
     if !held.is_empty() {
-        parts.push(format!("{} {}", all(held), verb(held, "holds", "hold")));
+        parts.push(format!(
+            "{} {}",
+            format_levels(held),
+            verb_form(held, "holds", "hold")
+        ));
     }
-    if !broken.is_empty() {
-        let does = verb(broken, "does not hold", "do not hold");
-        parts.push(format!("{} {does}", all(broken)));
+    if !violated.is_empty() {
+        let does = verb_form(violated, "does not hold", "do not hold");
+        parts.push(format!("{} {does}", format_levels(violated)));
     }
-    if !open.is_empty() {
-        let why = lacking.map_or_else(String::new, |why| format!(" ({why})"));
-        parts.push(format!("{} could not be checked{why}", all(open)));
+    if !unknown.is_empty() {
+        let reason = unknown_reason.map_or_else(String::new, |why| format!(" ({why})"));
+        parts.push(format!(
+            "{} could not be checked{reason}",
+            format_levels(unknown)
+        ));
     }
-    let sentences = parts.iter().map(|part| capital(part) + ".");
-    sentences.chain(why).collect::<Vec<_>>().join(" ")
+    let sentences = parts.iter().map(|part| capitalize(part) + ".");
+    sentences.chain(explanation).collect::<Vec<_>>().join(" ")
 }
 
-fn verb<'a>(levels: &[Level], one: &'a str, many: &'a str) -> &'a str {
+fn verb_form<'a>(levels: &[Level], singular: &'a str, plural: &'a str) -> &'a str {
     match levels {
-        [level] if !phrase(*level).ends_with('s') => one,
-        _ => many,
+        [level] if !level_name(*level).ends_with('s') => singular,
+        _ => plural,
     }
 }
 
-fn all(levels: &[Level]) -> String {
-    let names: Vec<String> = levels.iter().map(|level| phrase(*level)).collect();
-    checker::listed(&names)
+fn format_levels(levels: &[Level]) -> String {
+    let names: Vec<String> = levels.iter().map(|level| level_name(*level)).collect();
+    checker::format_list(&names)
 }
 
-fn capital(text: &str) -> String {
+fn capitalize(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().map(|c| c.to_ascii_uppercase());
     first.into_iter().chain(chars).collect()
 }
 
-/// How stale reads were, if any was.
-pub(super) fn staleness(staleness: &Staleness) -> Option<String> {
+/// Describes how stale the reads were. Returns `None` if no read was stale.
+pub(super) fn describe_staleness(staleness: &Staleness) -> Option<String> {
     if staleness.stale_reads == 0 {
         return None;
     }
     let (reads, stale) = (staleness.reads, staleness.stale_reads);
-    let versions = staleness.versions.max;
-    let ms = staleness.behind_ns.max as f64 / 1e6;
+    let versions = staleness.version_lag.max;
+    let ms = staleness.time_lag_ns.max as f64 / 1e6;
     Some(format!(
         "{stale} of {reads} reads returned a stale value, lagging by at most {} and {ms:.0} ms.",
-        counted(versions, "version")
+        pluralize(versions, "version")
     ))
 }
 
-/// What may be the cause when a level does not hold although another one does.
-pub(super) fn cause(required: Level, is_regular: bool) -> &'static str {
+/// Returns the likely causes of a violation of `required`, with a leading space. The string is
+/// empty if no cause is known.
+pub(super) fn possible_causes(required: Level, is_regular: bool) -> &'static str {
     match (required, is_regular) {
         (_, false) => {
             " Possible causes: a write is acknowledged before W replicas have it, a read queries \
@@ -99,16 +108,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn levels_are_told_with_the_reason() {
+    fn level_summary_includes_reason() {
         let held = [Level::Regular, Level::MonotonicReads];
-        let why = Some("Op 3 read nothing.".to_owned());
+        let explanation = Some("Op 3 read nothing.".to_owned());
         assert_eq!(
-            levels(&held, (&[Level::Linearizable], why), (&[], None)),
+            describe_levels(&held, (&[Level::Linearizable], explanation), (&[], None)),
             "Quorum visibility and monotonic reads hold. Linearizability does not hold. Op 3 read \
              nothing."
         );
         assert_eq!(
-            levels(
+            describe_levels(
                 &[Level::Regular],
                 (&[], None),
                 (&[Level::Eventual], Some("too short".into()))

@@ -1,12 +1,14 @@
-//! What a scenario says about the workload.
+//! The workload's settings in a scenario file.
 
 use checker::levels::Level;
 use schemars::JsonSchema;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use super::mapping::{Mapping, WrittenMapping};
-use crate::options::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, unknown};
+use super::mapping::{HttpMapping, RawHttpMapping};
+use crate::options::{
+    MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MIN_POSITIVE, unknown_name_message,
+};
 
 /// The client workload: its operations, their HTTP requests and the required consistency level.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
@@ -14,22 +16,22 @@ use crate::options::{LEAST, LONGEST_MS, LONGEST_S, MOST_OFTEN, MOST_POINTS, unkn
 pub struct Settings {
     /// The required consistency level. The default is `regular` (quorum visibility).
     #[serde(deserialize_with = "level")]
-    #[schemars(with = "String", extend("enum" = Level::ALL.map(Level::word)))]
+    #[schemars(with = "String", extend("enum" = Level::ALL.map(Level::as_str)))]
     pub level: Level,
     /// The points awarded if the workload passes.
-    #[schemars(range(min = 0, max = MOST_POINTS))]
+    #[schemars(range(min = 0, max = MAX_POINTS))]
     pub points: u32,
     /// The number of keys to write and read.
-    #[schemars(range(min = 1, max = MOST_OFTEN))]
+    #[schemars(range(min = 1, max = MAX_RATE))]
     pub keys: u64,
     /// Operations per second, across all clients.
-    #[schemars(range(min = LEAST, max = MOST_OFTEN))]
+    #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE))]
     pub rate: f64,
     /// How long clients keep starting new operations, in seconds.
-    #[schemars(range(min = LEAST, max = LONGEST_S))]
+    #[schemars(range(min = MIN_POSITIVE, max = MAX_DURATION_S))]
     pub time_limit_s: f64,
     /// The request timeout, in milliseconds.
-    #[schemars(range(min = 1, max = LONGEST_MS))]
+    #[schemars(range(min = 1, max = MAX_DURATION_MS))]
     pub timeout_ms: u64,
     /// The fraction of operations that are reads, unless a client overrides it.
     #[schemars(range(min = 0, max = 1))]
@@ -41,11 +43,11 @@ pub struct Settings {
     /// Replicas that are exempt from `availability`, because faults leave them without a quorum.
     pub may_refuse: Vec<String>,
     #[serde(flatten)]
-    pub(crate) written: WrittenMapping,
-    /// Operations as HTTP.
+    pub(crate) written: RawHttpMapping,
+    /// The parsed HTTP request templates and response patterns.
     #[serde(skip)]
-    pub mapping: Mapping,
-    /// The clients, in the order of the file.
+    pub mapping: HttpMapping,
+    /// The clients, in file order.
     #[serde(skip)]
     pub clients: Vec<ClientSetup>,
 }
@@ -68,8 +70,9 @@ pub struct ClientSetup {
 
 fn level<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Level, D::Error> {
     let word = String::deserialize(deserializer)?;
-    let known = || Level::ALL.into_iter().map(Level::word);
-    Level::of(&word).ok_or_else(|| D::Error::custom(unknown("level", &word, known())))
+    let known = || Level::ALL.into_iter().map(Level::as_str);
+    Level::from_name(&word)
+        .ok_or_else(|| D::Error::custom(unknown_name_message("level", &word, known())))
 }
 
 impl Default for Settings {
@@ -84,18 +87,18 @@ impl Default for Settings {
             read_share: 0.5,
             availability: 0.9,
             may_refuse: Vec::new(),
-            written: WrittenMapping::default(),
-            mapping: Mapping::default(),
+            written: RawHttpMapping::default(),
+            mapping: HttpMapping::default(),
             clients: Vec::new(),
         }
     }
 }
 
 impl Settings {
-    /// The clients of a scenario that names none: one for each of these programs, and one that asks
-    /// all of them in turn.
+    /// Returns the clients for a scenario that defines none: one per program and, if there are
+    /// several programs, one that sends to all of them in round-robin order.
     #[must_use]
-    pub fn clients_of(&self, programs: &[String]) -> Vec<ClientSetup> {
+    pub fn default_clients(&self, programs: &[String]) -> Vec<ClientSetup> {
         let client = |number: usize, to: &[String]| ClientSetup {
             name: format!("c{number}"),
             to: to.to_vec(),
@@ -111,9 +114,9 @@ impl Settings {
         all
     }
 
-    /// How long a client pauses between two operations, on average, in seconds.
+    /// Returns the mean time between two operations of one client, in seconds.
     #[must_use]
-    pub fn pause_s(&self) -> f64 {
+    pub fn mean_delay_s(&self) -> f64 {
         self.clients.len() as f64 / self.rate
     }
 }

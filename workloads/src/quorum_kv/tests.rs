@@ -1,4 +1,4 @@
-//! Answers, histories and what is said about them.
+//! Tests for response classification, client generation and the checks of `quorum-kv`.
 
 use checker::levels::Level;
 use checker::run::{CheckResult, Invocation};
@@ -7,163 +7,178 @@ use serde_json::{Value, json};
 
 use super::*;
 
-type Heard = Result<HttpAnswer, NoAnswer>;
+type HttpResult = Result<HttpResponse, HttpRequestError>;
 
 use crate::random::Seed;
-use crate::{Answer, OpRecorder};
+use crate::{OpOutcome, OpRecorder};
 
-fn write(value: &str) -> Op {
-    Op {
+fn write(value: &str) -> KvOp {
+    KvOp {
         key: "k0".to_owned(),
         value: Some(value.to_owned()),
     }
 }
 
-fn read() -> Op {
-    Op {
+fn read() -> KvOp {
+    KvOp {
         key: "k0".to_owned(),
         value: None,
     }
 }
 
-fn answer(status: u16, body: &str) -> Heard {
-    Ok(HttpAnswer {
+fn response(status: u16, body: &str) -> HttpResult {
+    Ok(HttpResponse {
         status,
         headers: vec![("etag".to_owned(), " 7 ".to_owned())],
         body: body.as_bytes().to_vec(),
     })
 }
 
-fn ended(op: &Op, heard: &Heard) -> (EventKind, Value) {
-    let done = recorded(&[(0, op.clone(), heard.clone())]);
-    let completion = done[0].op.completion.clone();
+fn completion(op: &KvOp, result: &HttpResult) -> (EventKind, Value) {
+    let ops = record_history(&[(0, op.clone(), result.clone())]);
+    let completion = ops[0].op.completion.clone();
     (completion.kind, completion.value)
 }
 
 #[test]
-fn a_write_happened_or_not_or_may_have() {
+fn classifies_write_responses() {
     use EventKind::{Fail, Info, Ok};
-    let late = Err(NoAnswer::Late { timeout_ms: 5 });
-    for (heard, kind) in [
-        (answer(200, r#"{"version":"1-peer0"}"#), Ok),
-        (answer(204, ""), Ok),
-        (answer(404, "no"), Fail),
-        (answer(408, ""), Info),
-        (answer(503, ""), Info),
-        (answer(302, ""), Info),
-        (Err(NoAnswer::Refused), Fail),
-        (Err(NoAnswer::Broken), Info),
-        (Err(NoAnswer::NotHttp), Info),
+    let late = Err(HttpRequestError::Timeout { timeout_ms: 5 });
+    for (result, kind) in [
+        (response(200, r#"{"version":"1-peer0"}"#), Ok),
+        (response(204, ""), Ok),
+        (response(404, "no"), Fail),
+        (response(408, ""), Info),
+        (response(503, ""), Info),
+        (response(302, ""), Info),
+        (Err(HttpRequestError::Refused), Fail),
+        (Err(HttpRequestError::ConnectionLost), Info),
+        (Err(HttpRequestError::NotHttp), Info),
         (late, Info),
     ] {
-        assert_eq!(ended(&write("a"), &heard), (kind, json!("a")), "{heard:?}");
+        assert_eq!(
+            completion(&write("a"), &result),
+            (kind, json!("a")),
+            "{result:?}"
+        );
     }
 }
 
 #[test]
-fn a_read_says_something_or_failed() {
+fn classifies_read_responses() {
     use EventKind::{Fail, Ok};
     let found = r#"{"value":"a","version":{"n":1}}"#;
-    for (heard, kind, value) in [
-        (answer(200, found), Ok, json!("a")),
-        (answer(200, r#"{"value":null}"#), Ok, Value::Null),
-        (answer(200, r#"{"value":"","version":""}"#), Ok, Value::Null),
-        (answer(404, ""), Ok, Value::Null),
-        (answer(200, "a"), Fail, Value::Null),
-        (answer(200, r#"{"v":"a"}"#), Fail, Value::Null),
-        (answer(503, ""), Fail, Value::Null),
-        (Err(NoAnswer::Broken), Fail, Value::Null),
+    for (result, kind, value) in [
+        (response(200, found), Ok, json!("a")),
+        (response(200, r#"{"value":null}"#), Ok, Value::Null),
+        (
+            response(200, r#"{"value":"","version":""}"#),
+            Ok,
+            Value::Null,
+        ),
+        (response(404, ""), Ok, Value::Null),
+        (response(200, "a"), Fail, Value::Null),
+        (response(200, r#"{"v":"a"}"#), Fail, Value::Null),
+        (response(503, ""), Fail, Value::Null),
+        (Err(HttpRequestError::ConnectionLost), Fail, Value::Null),
     ] {
-        assert_eq!(ended(&read(), &heard), (kind, value), "{heard:?}");
+        assert_eq!(completion(&read(), &result), (kind, value), "{result:?}");
     }
-    let end = Mapping::default().end(&read(), &answer(200, found));
+    let end = HttpMapping::default().classify_response(&read(), &response(200, found));
     assert_eq!(end.version, Some(json!({"n": 1})));
     let text = "read.ok = { body = '{value}', headers = { ETag = '{version}' } }";
-    let elsewhere =
-        crate::toml_file::TomlFile::read(text, |file, it: mapping::WrittenMapping| it.read(file));
-    let elsewhere = elsewhere.expect("a mapping");
-    let end = elsewhere.end(&read(), &answer(200, " a\n"));
-    let ok = |value, version| End {
-        answer: Answer::Ok(value),
+    let custom =
+        crate::toml_file::TomlFile::parse(text, |file, it: mapping::RawHttpMapping| it.parse(file));
+    let custom = custom.expect("a mapping");
+    let end = custom.classify_response(&read(), &response(200, " a\n"));
+    let ok = |value, version| OpCompletion {
+        outcome: OpOutcome::Ok(value),
         version,
     };
     assert_eq!(end, ok(json!("a"), Some(json!("7"))));
     assert_eq!(
-        elsewhere.end(&read(), &answer(200, "")),
+        custom.classify_response(&read(), &response(200, "")),
         ok(Value::Null, None)
     );
 }
 
 #[test]
-fn a_seed_decides_what_clients_do() {
+fn client_ops_are_determined_by_seed() {
     let mut settings = Settings::default();
-    settings.clients = settings.clients_of(&["peer0".to_owned(), "peer1".to_owned()]);
-    let turns = |client: usize, seed: u64| -> Vec<Turn> {
+    settings.clients = settings.default_clients(&["peer0".to_owned(), "peer1".to_owned()]);
+    let generate = |client: usize, seed: u64| -> Vec<ScheduledOp> {
         let mut client = Client::new(&settings, client, Seed(seed));
-        (0..200).map(|_| client.turn()).collect()
+        (0..200).map(|_| client.next_op()).collect()
     };
-    let drawn = turns(2, 1);
-    assert_eq!(drawn, turns(2, 1));
-    assert_ne!(drawn, turns(2, 2));
-    let asked: Vec<usize> = drawn.iter().take(4).map(|turn| turn.to).collect();
-    assert_eq!(asked, [0, 1, 0, 1]);
-    let mut values: Vec<&String> = drawn.iter().filter_map(|t| t.op.value.as_ref()).collect();
+    let ops = generate(2, 1);
+    assert_eq!(ops, generate(2, 1));
+    assert_ne!(ops, generate(2, 2));
+    let replicas: Vec<usize> = ops.iter().take(4).map(|turn| turn.replica).collect();
+    assert_eq!(replicas, [0, 1, 0, 1]);
+    let mut values: Vec<&String> = ops.iter().filter_map(|t| t.op.value.as_ref()).collect();
     let writes = values.len();
     assert!((70..130).contains(&writes), "{writes}");
     values.sort_unstable();
     values.dedup();
     assert_eq!(values.len(), writes, "every value is written once");
-    let pause_s: f64 = drawn.iter().map(|turn| turn.pause_s).sum::<f64>() / 200.0;
+    let pause_s: f64 = ops.iter().map(|turn| turn.delay_s).sum::<f64>() / 200.0;
     assert!((0.02..0.04).contains(&pause_s), "{pause_s} is about 0.03");
 }
 
-/// Operations of two clients, one after the other: client, operation, and what was heard.
-fn recorded(steps: &[(usize, Op, Heard)]) -> Vec<Done> {
+/// Records a sequential history of two clients. Each step is a client, its operation and the
+/// result.
+fn record_history(steps: &[(usize, KvOp, HttpResult)]) -> Vec<CompletedOp> {
     let mut recorder = OpRecorder::new(2);
-    let steps = (0u64..).zip(steps).map(|(n, (client, op, heard))| {
+    let steps = (0u64..).zip(steps).map(|(n, (client, op, result))| {
         let (index, process) = recorder.invoke(*client);
         let invocation = Invocation {
             index,
             time_ns: n * 2_000_000,
             process,
-            f: op.f().to_owned(),
+            f: op.function_name().to_owned(),
             key: Some(json!(op.key)),
             value: json!(op.value),
             node: format!("peer{client}"),
             message: None,
             is_final: false,
         };
-        let End { answer, version } = Mapping::default().end(op, heard);
+        let OpCompletion {
+            outcome: answer,
+            version,
+        } = HttpMapping::default().classify_response(op, result);
         let time_ns = n * 2_000_000 + 1_000_000;
         let op = recorder.complete(*client, invocation, answer, None, time_ns);
-        Done { op, version }
+        CompletedOp { op, version }
     });
     steps.collect()
 }
 
-fn stored(version: u64) -> Heard {
-    answer(200, &format!(r#"{{"version":{version}}}"#))
+fn write_ok(version: u64) -> HttpResult {
+    response(200, &format!(r#"{{"version":{version}}}"#))
 }
 
-fn found(value: &str, version: u64) -> Heard {
-    answer(
+fn read_ok(value: &str, version: u64) -> HttpResult {
+    response(
         200,
         &format!(r#"{{"value":"{value}","version":{version}}}"#),
     )
 }
 
-fn judged(level: Level, record: &[Done]) -> [CheckResult; 2] {
+fn run_checks(level: Level, record: &[CompletedOp]) -> [CheckResult; 2] {
     let settings = Settings {
         level,
         ..Settings::default()
     };
-    judge(&settings, record).try_into().expect("two checks")
+    check(&settings, record).try_into().expect("two checks")
 }
 
 #[test]
-fn the_level_that_held_is_told() {
-    let record = recorded(&[(0, write("c0-1"), stored(1)), (1, read(), found("c0-1", 1))]);
-    let [progress, consistency] = judged(Level::Regular, &record);
+fn reports_strongest_level() {
+    let record = record_history(&[
+        (0, write("c0-1"), write_ok(1)),
+        (1, read(), read_ok("c0-1", 1)),
+    ]);
+    let [progress, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(
         (progress.verdict, progress.summary.as_str()),
         (Verdict::Valid, "1 of 1 writes and 1 of 1 reads succeeded.")
@@ -182,13 +197,13 @@ fn the_level_that_held_is_told() {
 }
 
 #[test]
-fn a_stale_read_is_told_with_clients_lines_and_figures() {
-    let record = recorded(&[
-        (0, write("c0-1"), stored(1)),
-        (0, write("c0-2"), stored(2)),
-        (1, read(), found("c0-1", 1)),
+fn stale_read_is_reported_with_ops_and_stats() {
+    let record = record_history(&[
+        (0, write("c0-1"), write_ok(1)),
+        (0, write("c0-2"), write_ok(2)),
+        (1, read(), read_ok("c0-1", 1)),
     ]);
-    let [_, consistency] = judged(Level::Regular, &record);
+    let [_, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
     assert_eq!(
         consistency.summary,
@@ -207,8 +222,8 @@ fn a_stale_read_is_told_with_clients_lines_and_figures() {
         )
     );
     assert_eq!(consistency.figures["points"], 0);
-    // Nobody asked for more than that a client does not go back.
-    let [_, consistency] = judged(Level::MonotonicReads, &record);
+    // The same history passes if only monotonic reads are required.
+    let [_, consistency] = run_checks(Level::MonotonicReads, &record);
     assert_eq!(
         (consistency.verdict, consistency.figures["points"].clone()),
         (Verdict::Valid, json!(10))
@@ -216,28 +231,28 @@ fn a_stale_read_is_told_with_clients_lines_and_figures() {
 }
 
 #[test]
-fn what_may_have_happened_may_be_seen_or_not() {
-    let lost = Err(NoAnswer::Broken);
+fn indeterminate_write_may_or_may_not_be_visible() {
+    let lost = Err(HttpRequestError::ConnectionLost);
     let steps = [
-        (0, write("c0-1"), stored(1)),
+        (0, write("c0-1"), write_ok(1)),
         (0, write("c0-2"), lost),
-        (1, read(), found("c0-1", 1)),
-        (1, read(), found("c0-2", 2)),
+        (1, read(), read_ok("c0-1", 1)),
+        (1, read(), read_ok("c0-2", 2)),
     ];
-    let record = recorded(&steps);
+    let record = record_history(&steps);
     assert_eq!(
-        judged(Level::Linearizable, &record)[1].verdict,
+        run_checks(Level::Linearizable, &record)[1].verdict,
         Verdict::Valid
     );
     assert_eq!(record[1].op.invocation.process, 0);
     let mut steps = steps.to_vec();
-    steps.push((0, read(), found("c0-1", 1)));
-    let record = recorded(&steps);
+    steps.push((0, read(), read_ok("c0-1", 1)));
+    let record = record_history(&steps);
     assert_eq!(
         record[4].op.invocation.process, 2,
-        "it goes on as another process"
+        "the client should continue as a new process"
     );
-    let [_, consistency] = judged(Level::Linearizable, &record);
+    let [_, consistency] = run_checks(Level::Linearizable, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
     assert!(
         consistency.summary.contains("op 9 read \"c0-1\""),
@@ -247,13 +262,13 @@ fn what_may_have_happened_may_be_seen_or_not() {
 }
 
 #[test]
-fn a_version_of_two_values_is_told_though_every_level_holds() {
-    let record = recorded(&[
-        (0, write("c0-1"), stored(1)),
-        (1, write("c1-1"), stored(1)),
-        (1, read(), found("c1-1", 1)),
+fn version_tie_fails_even_if_linearizable() {
+    let record = record_history(&[
+        (0, write("c0-1"), write_ok(1)),
+        (1, write("c1-1"), write_ok(1)),
+        (1, read(), read_ok("c1-1", 1)),
     ]);
-    let [_, consistency] = judged(Level::Regular, &record);
+    let [_, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(consistency.verdict, Verdict::Invalid);
     assert_eq!(
         consistency.summary,
@@ -266,21 +281,21 @@ fn a_version_of_two_values_is_told_though_every_level_holds() {
 }
 
 #[test]
-fn a_store_that_answers_nothing_is_no_pass() {
-    let not_found = || answer(404, "404 page not found\n");
-    let record = recorded(&[(0, write("c0-1"), not_found()), (1, read(), not_found())]);
-    let [progress, consistency] = judged(Level::Regular, &record);
+fn store_without_successful_ops_fails_progress() {
+    let not_found = || response(404, "404 page not found\n");
+    let record = record_history(&[(0, write("c0-1"), not_found()), (1, read(), not_found())]);
+    let [progress, consistency] = run_checks(Level::Regular, &record);
     assert_eq!(
         (progress.verdict, consistency.verdict),
         (Verdict::Invalid, Verdict::Unknown)
     );
-    let told: Vec<&str> = progress
+    let summaries: Vec<&str> = progress
         .anomalies
         .iter()
         .map(|a| a.summary.as_str())
         .collect();
     assert_eq!(
-        told,
+        summaries,
         [
             "No write was acknowledged. PUT /kv/{key} failed 1 of 1 times: status 404 `404 page \
              not found`. If your program uses a different path or method, set it in \
@@ -290,9 +305,9 @@ fn a_store_that_answers_nothing_is_no_pass() {
         ]
     );
     assert_eq!(consistency.figures["points"], 0);
-    let page = answer(501, "<html>\n  <p>Unsupported method");
-    let record = recorded(&[(0, write("c0-1"), page), (1, read(), answer(200, "null"))]);
-    let [progress, _] = judged(Level::Regular, &record);
+    let page = response(501, "<html>\n  <p>Unsupported method");
+    let record = record_history(&[(0, write("c0-1"), page), (1, read(), response(200, "null"))]);
+    let [progress, _] = run_checks(Level::Regular, &record);
     assert!(
         progress
             .summary
@@ -305,30 +320,30 @@ fn a_store_that_answers_nothing_is_no_pass() {
          {\"value\":\"{value}\"} in `body`. Describe the response format with `ok` in \
          [workload.read]."
     );
-    let [progress, _] = judged(Level::Regular, &[]);
-    assert_eq!(progress.verdict, Verdict::Unknown, "nothing was asked");
+    let [progress, _] = run_checks(Level::Regular, &[]);
+    assert_eq!(progress.verdict, Verdict::Unknown, "no requests were sent");
 }
 
 #[test]
-fn whoever_answers_next_to_nothing_earns_no_points() {
-    let busy = || answer(503, "too busy");
-    let record = recorded(&[
-        (0, write("c0-1"), stored(1)),
-        (1, read(), found("c0-1", 1)),
+fn unavailable_store_earns_no_points() {
+    let busy = || response(503, "too busy");
+    let record = record_history(&[
+        (0, write("c0-1"), write_ok(1)),
+        (1, read(), read_ok("c0-1", 1)),
         (0, write("c0-2"), busy()),
     ]);
-    let judged = |availability: f64| {
+    let check_with = |availability: f64| {
         let settings = Settings {
             availability,
             ..Settings::default()
         };
-        let checks = judge(&settings, &record);
+        let checks = check(&settings, &record);
         (checks[0].clone(), checks[1].figures["points"].clone())
     };
-    let (progress, points) = judged(1.0);
+    let (progress, points) = check_with(1.0);
     assert_eq!((progress.verdict, points), (Verdict::Invalid, json!(0)));
     assert_eq!(progress.anomalies[0].kind, "unavailable");
     assert_eq!(progress.anomalies[0].ops, [4]);
-    let (progress, points) = judged(0.9);
+    let (progress, points) = check_with(0.9);
     assert_eq!((progress.verdict, points), (Verdict::Valid, json!(10)));
 }

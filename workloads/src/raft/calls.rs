@@ -1,67 +1,75 @@
-//! Finds the request that a reply answers.
+//! Matches replies to their requests.
 //!
-//! A `msg_id` can come again: in a duplicate, in a retry, and for another request after a restart
-//! of the caller. A reply that may belong to several requests excuses, and never accuses.
+//! A `msg_id` can repeat because of a duplicate, a retry, or a restart of the caller. A reply that
+//! could belong to several requests can justify a node's later actions, but never counts as a
+//! violation.
 
 use super::elections::Promise;
 use super::message::Request;
-use crate::rules::Recent;
+use crate::rules::BoundedMap;
 
-/// A request that has reached its receiver.
+/// A request that has been delivered to its receiver.
 #[derive(Debug, Clone)]
-pub(super) struct Delivered {
-    /// The number of its message.
+pub(super) struct DeliveredRequest {
+    /// The message ID.
     pub(super) id: u64,
     pub(super) request: Request,
-    /// The receiver's promise at the first delivery, so before it can have read the request.
+    /// The receiver's promise at the first delivery, before it could have read the request.
     pub(super) promise: Option<Promise>,
 }
 
-/// The requests that a reply may answer.
-pub(super) struct Answered {
-    pub(super) requests: Vec<Delivered>,
-    /// Whether there is one, and the reply is not a repetition.
+/// The requests that a reply may belong to.
+pub(super) struct ReplyMatch {
+    pub(super) requests: Vec<DeliveredRequest>,
+    /// Whether exactly one request matches and the reply is not a duplicate.
     pub(super) is_certain: bool,
 }
 
 #[derive(Default)]
 struct Call {
-    requests: Vec<Delivered>,
+    requests: Vec<DeliveredRequest>,
     is_ambiguous: bool,
-    /// Deliveries minus replies.
-    unanswered: u32,
+    /// The number of deliveries minus the number of replies.
+    pending: u32,
 }
 
-/// Caller, callee, whether it is about a vote, and `msg_id`.
-pub(super) type Key = (usize, usize, bool, u64);
+/// Identifies a call by its caller, callee, whether it is a `request_vote`, and `msg_id`.
+pub(super) type CallKey = (usize, usize, bool, u64);
 
+/// The recently delivered requests, for matching with replies.
 #[derive(Default)]
-pub(super) struct Calls(Recent<Key, Call>);
+pub(super) struct CallTracker(BoundedMap<CallKey, Call>);
 
-impl Calls {
-    pub(super) fn deliver(&mut self, key: Key, delivered: Delivered) {
+impl CallTracker {
+    /// Records the delivery of a request.
+    pub(super) fn on_delivery(&mut self, key: CallKey, delivered: DeliveredRequest) {
         let mut call = self.0.remove(&key).unwrap_or_default();
         if call.requests.last().map(|last| &last.request) != Some(&delivered.request) {
-            call.is_ambiguous = call.unanswered > 0;
+            call.is_ambiguous = call.pending > 0;
             if !call.is_ambiguous {
                 call.requests.clear();
             }
             call.requests.push(delivered);
         }
-        call.unanswered += 1;
+        call.pending += 1;
         self.0.insert(key, call);
     }
 
-    /// None if no such request was delivered. A yes returns each earlier request once.
-    pub(super) fn answer(&mut self, key: Key, is_yes: bool) -> Option<Answered> {
+    /// Returns the requests that a reply may belong to, or `None` if none was delivered. A
+    /// successful reply also returns earlier ambiguous requests, each only once.
+    pub(super) fn match_reply(&mut self, key: CallKey, is_success: bool) -> Option<ReplyMatch> {
         let mut call = self.0.remove(&key)?;
-        let earlier = if is_yes { call.requests.len() - 1 } else { 0 };
-        let mut requests: Vec<Delivered> = call.requests.drain(..earlier).collect();
+        let earlier = if is_success {
+            call.requests.len() - 1
+        } else {
+            0
+        };
+        let mut requests: Vec<DeliveredRequest> = call.requests.drain(..earlier).collect();
         requests.extend(call.requests.last().cloned());
-        let is_certain = !call.is_ambiguous && call.unanswered > 0;
-        call.unanswered = call.unanswered.saturating_sub(1);
+        let is_certain = !call.is_ambiguous && call.pending > 0;
+        call.pending = call.pending.saturating_sub(1);
         self.0.insert(key, call);
-        Some(Answered {
+        Some(ReplyMatch {
             requests,
             is_certain,
         })

@@ -1,46 +1,48 @@
-//! Commitment: it needs a majority for an entry of the leader's own term, and it lasts.
+//! Commit rules: a commit requires a majority for an entry from the leader's own term, and is
+//! permanent.
 
 use std::collections::BTreeMap;
 
-use super::elections::Elections;
-use super::message::{Position, Request};
-use super::{Act, Breach, Judged, Witness, majority};
+use super::elections::ElectionChecker;
+use super::message::{LogPosition, Request};
+use super::{Action, SafetyResult, SafetyViolation, Witness, majority};
 
 /// An entry that a leader has announced as committed.
 #[derive(Clone, Copy)]
 struct Commit {
-    entry: Position,
+    entry: LogPosition,
     /// The leader's term.
     term: i64,
     witness: Witness,
 }
 
-/// A term that has a leader.
+/// The replication state of a term that has a leader.
 #[derive(Default)]
-struct Term {
-    /// By follower: the last entry that it may have acknowledged.
-    matched: BTreeMap<usize, (Position, Witness)>,
-    /// By index: the terms of the entries that the leader has named, and not yet committed.
-    open: BTreeMap<i64, i64>,
+struct TermState {
+    /// The last entry that each follower may have acknowledged.
+    matched: BTreeMap<usize, (LogPosition, Witness)>,
+    /// The terms of the entries that the leader has referred to but not yet committed, by index.
+    uncommitted: BTreeMap<i64, i64>,
 }
 
-impl Term {
-    /// The followers that have the entry at this index, each with its last one.
-    fn holders(&self, index: i64) -> impl Iterator<Item = (usize, Position, Witness)> {
+impl TermState {
+    /// Returns the followers that have the entry at `index`, each with its last acknowledged entry.
+    fn replicas(&self, index: i64) -> impl Iterator<Item = (usize, LogPosition, Witness)> {
         let all = self.matched.iter();
         all.map(|(node, (last, witness))| (*node, *last, *witness))
             .filter(move |(_, last, _)| last.index >= index)
     }
 }
 
-pub(super) struct Commits {
+/// Tracks committed entries and checks the commit rules.
+pub(super) struct CommitChecker {
     node_count: usize,
-    terms: BTreeMap<i64, Term>,
-    /// By index.
+    terms: BTreeMap<i64, TermState>,
+    /// The committed entries, by index.
     committed: BTreeMap<i64, Commit>,
 }
 
-impl Commits {
+impl CommitChecker {
     pub(super) fn new(node_count: usize) -> Self {
         Self {
             node_count,
@@ -49,125 +51,151 @@ impl Commits {
         }
     }
 
-    /// The number of entries that are known to be committed.
-    pub(super) fn count(&self) -> usize {
+    /// Returns the number of entries that are known to be committed.
+    pub(super) fn committed_count(&self) -> usize {
         self.committed.len()
     }
 
-    /// Counts what may be an acknowledgement of the log up to `last`.
-    pub(super) fn count_match(&mut self, act: &Act<'_>, last: Position) {
-        let matched = &mut self.terms.entry(act.term).or_default().matched;
-        let old = matched.entry(act.node).or_insert((last, act.witness));
+    /// Records a possible acknowledgment of the log up to `last`.
+    pub(super) fn record_match(&mut self, action: &Action<'_>, last: LogPosition) {
+        let matched = &mut self.terms.entry(action.term).or_default().matched;
+        let old = matched.entry(action.node).or_insert((last, action.witness));
         if old.0.index < last.index {
-            *old = (last, act.witness);
+            *old = (last, action.witness);
         }
     }
 
-    /// A leader sends `append_entries`.
-    pub(super) fn leads(&mut self, act: &Act<'_>, request: &Request, all: &Elections) -> Judged {
-        self.is_complete(act, all)?;
-        for entry in request.positions().filter(|entry| all.is_real(*entry)) {
+    /// Checks an `append_entries` request against the committed entries, and records any new
+    /// commits.
+    pub(super) fn check_append(
+        &mut self,
+        action: &Action<'_>,
+        request: &Request,
+        elections: &ElectionChecker,
+    ) -> SafetyResult {
+        self.check_leader_completeness(action, elections)?;
+        for entry in request
+            .positions()
+            .filter(|entry| elections.is_real_entry(*entry))
+        {
             let commit = self.committed.get(&entry.index);
-            if let Some(commit) = commit.filter(|commit| commit.term <= act.term) {
-                stays(act, "had", entry, commit)?;
+            if let Some(commit) = commit.filter(|commit| commit.term <= action.term) {
+                check_matches_commit(action, "had", entry, commit)?;
             } else {
-                let open = &mut self.terms.entry(act.term).or_default().open;
-                open.insert(entry.index, entry.term);
+                let uncommitted = &mut self.terms.entry(action.term).or_default().uncommitted;
+                uncommitted.insert(entry.index, entry.term);
             }
         }
-        let open = &mut self.terms.entry(act.term).or_default().open;
+        let uncommitted = &mut self.terms.entry(action.term).or_default().uncommitted;
         let mut new = Vec::new();
-        while let Some(first) = open.first_entry()
+        while let Some(first) = uncommitted.first_entry()
             && Some(*first.key()) <= request.commit
         {
             let (index, term) = first.remove_entry();
-            new.push(Position { term, index });
+            new.push(LogPosition { term, index });
         }
         new.into_iter()
             .rev()
-            .try_for_each(|entry| self.commits(act, entry))
+            .try_for_each(|entry| self.check_commit(action, entry))
     }
 
-    /// Leader completeness: a leader was elected with all that earlier leaders have committed.
-    fn is_complete(&self, act: &Act<'_>, all: &Elections) -> Judged {
+    /// Checks Leader Completeness: a leader's log must contain all entries committed in earlier
+    /// terms.
+    fn check_leader_completeness(
+        &self,
+        action: &Action<'_>,
+        elections: &ElectionChecker,
+    ) -> SafetyResult {
         if let Some((_, commit)) = self.committed.last_key_value()
-            && let Some((last, candidacy)) = all.last_of(act.node, act.term)
-            && commit.term < act.term
+            && let Some((last, candidacy)) =
+                elections.candidate_last_entry(action.node, action.term)
+            && commit.term < action.term
             && last < commit.entry
         {
             let text = format!(
                 "{} led term {} with a log that ended at {last}, but {} was already committed",
-                act.name(),
-                act.term,
+                action.node_name(),
+                action.term,
                 commit.entry
             );
-            return Err(Breach::new("lost-commit", text).after([commit.witness, candidacy]));
+            return Err(SafetyViolation::new("lost-commit", text)
+                .with_witnesses([commit.witness, candidacy]));
         }
         Ok(())
     }
 
-    fn commits(&mut self, act: &Act<'_>, entry: Position) -> Judged {
+    fn check_commit(&mut self, action: &Action<'_>, entry: LogPosition) -> SafetyResult {
         let newest = self.committed.last_key_value().map(|(index, _)| *index);
-        if newest < Some(entry.index) && !self.is_safe(entry.index) {
-            return Err(self.too_early(act, entry));
+        if newest < Some(entry.index) && !self.is_committable(entry.index) {
+            return Err(self.premature_commit_violation(action, entry));
         }
         let commit = self.committed.entry(entry.index).or_insert(Commit {
             entry,
-            term: act.term,
-            witness: act.witness,
+            term: action.term,
+            witness: action.witness,
         });
-        stays(act, "committed", entry, commit)
+        check_matches_commit(action, "committed", entry, commit)
     }
 
-    /// Whether some leader may commit this index: it need not have said so in its own term. An
-    /// entry that all nodes have is safe whatever its term (section 5.4.2 of the paper).
-    fn is_safe(&self, index: i64) -> bool {
+    /// Returns whether the leader of any term could have committed `index`, even if it never
+    /// announced the commit. An entry on all nodes is safe regardless of its term (section 5.4.2 of
+    /// the paper).
+    fn is_committable(&self, index: i64) -> bool {
         self.terms.iter().rev().any(|(number, term)| {
-            let own = term.holders(index).filter(|one| one.1.term == *number);
+            let own = term.replicas(index).filter(|one| one.1.term == *number);
             1 + own.count() >= majority(self.node_count)
-                || 1 + term.holders(index).count() >= self.node_count
+                || 1 + term.replicas(index).count() >= self.node_count
         })
     }
 
-    fn too_early(&self, act: &Act<'_>, entry: Position) -> Breach {
-        let term = self.terms.get(&act.term).into_iter();
-        let holders: Vec<_> = term.flat_map(|term| term.holders(entry.index)).collect();
-        let (count, needed) = (1 + holders.len(), majority(self.node_count));
-        let names = act.list(holders.iter().map(|one| one.0).chain([act.node]));
+    fn premature_commit_violation(
+        &self,
+        action: &Action<'_>,
+        entry: LogPosition,
+    ) -> SafetyViolation {
+        let term = self.terms.get(&action.term).into_iter();
+        let replicas: Vec<_> = term.flat_map(|term| term.replicas(entry.index)).collect();
+        let (count, needed) = (1 + replicas.len(), majority(self.node_count));
+        let names = action.format_nodes(replicas.iter().map(|one| one.0).chain([action.node]));
         let text = format!(
             "{}, the leader of term {}, committed {entry}",
-            act.name(),
-            act.term
+            action.node_name(),
+            action.term
         );
-        let breach = match count < needed {
-            true => Breach::new(
+        let violation = match count < needed {
+            true => SafetyViolation::new(
                 "minority-commit",
                 format!(
                     "{text} when that entry was on only {count} of the {needed} required \
                      replicas{names}"
                 ),
             ),
-            false => Breach::new(
+            false => SafetyViolation::new(
                 "old-term-commit",
                 format!(
                     "{text} by counting replicas{names} before a majority had an entry from term \
                      {}. A later leader could still overwrite the committed entry",
-                    act.term
+                    action.term
                 ),
             ),
         };
-        breach.after(holders.iter().map(|one| one.2))
+        violation.with_witnesses(replicas.iter().map(|one| one.2))
     }
 }
 
-/// What was committed stays.
-fn stays(act: &Act<'_>, verb: &str, entry: Position, commit: &Commit) -> Judged {
+/// Checks that `entry` is the entry already committed at its index.
+fn check_matches_commit(
+    action: &Action<'_>,
+    verb: &str,
+    entry: LogPosition,
+    commit: &Commit,
+) -> SafetyResult {
     if commit.entry == entry {
         return Ok(());
     }
-    let (name, term, committed) = (act.name(), act.term, commit.entry);
+    let (name, term, committed) = (action.node_name(), action.term, commit.entry);
     let text = format!(
         "{name}, the leader of term {term}, {verb} {entry}, but {committed} was already committed"
     );
-    Err(Breach::new("lost-commit", text).after([commit.witness]))
+    Err(SafetyViolation::new("lost-commit", text).with_witnesses([commit.witness]))
 }

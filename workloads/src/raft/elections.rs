@@ -1,144 +1,174 @@
-//! Terms and votes: a term never falls, a node has one vote in it, a leader has a majority.
+//! Election rules: terms never decrease, each node votes at most once per term, and a leader needs
+//! a majority.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
 
-use super::message::Position;
-use super::{Act, Breach, Judged, Witness, majority};
+use super::message::LogPosition;
+use super::{Action, SafetyResult, SafetyViolation, Witness, majority};
 
-/// The newest term in which a node has stood, voted, led or followed. It may accept no older one.
+/// The latest term in which a node has been a candidate, voter, leader or follower. The node must
+/// reject older terms.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Promise {
     pub(super) term: i64,
     witness: Witness,
-    /// The number of times that the node had been killed.
+    /// The number of times that the node had been killed when it made the promise.
     kills: u32,
 }
 
 #[derive(Debug, Clone, Default)]
-struct Node {
+struct NodeState {
     promise: Option<Promise>,
-    /// The promise at its last kill.
+    /// The node's promise when it was last killed.
     before_kill: Option<Promise>,
     kills: u32,
 }
 
-/// A node that stands for a term.
+/// A candidate in one term.
 #[derive(Default)]
 struct Candidate {
-    /// The end of its log, and the `request_vote` that says so.
-    last: Option<(Position, Witness)>,
-    /// By voter, itself included.
+    /// Its last log entry, and the `request_vote` that reported it.
+    last: Option<(LogPosition, Witness)>,
+    /// The votes received, by voter, including its own.
     votes: BTreeMap<usize, Witness>,
 }
 
-pub(super) struct Elections {
-    nodes: Vec<Node>,
-    /// By term and voter: the candidate, and the vote.
+/// Tracks terms and votes, and checks the election rules.
+pub(super) struct ElectionChecker {
+    nodes: Vec<NodeState>,
+    /// The first vote of each term and voter: the candidate, and the voter's promise.
     votes: FxHashMap<(i64, usize), (usize, Promise)>,
-    /// By term and node.
+    /// The candidates, by term and node.
     candidates: FxHashMap<(i64, usize), Candidate>,
     terms: BTreeSet<i64>,
 }
 
-impl Elections {
+impl ElectionChecker {
     pub(super) fn new(node_count: usize) -> Self {
         Self {
-            nodes: vec![Node::default(); node_count],
+            nodes: vec![NodeState::default(); node_count],
             votes: FxHashMap::default(),
             candidates: FxHashMap::default(),
             terms: BTreeSet::new(),
         }
     }
 
-    pub(super) fn killed(&mut self, node: usize) {
+    /// Records that `node` was killed.
+    pub(super) fn on_kill(&mut self, node: usize) {
         let node = &mut self.nodes[node];
         node.before_kill = node.promise;
         node.kills += 1;
     }
 
+    /// Returns the node's current promise, if it has acted in any term.
     pub(super) fn promise(&self, node: usize) -> Option<Promise> {
         self.nodes[node].promise
     }
 
-    /// The promise that binds a request: threads of this process may still send in older terms.
+    /// Returns the node's promise when it was last killed. Only this promise constrains its
+    /// requests, because threads of the current process may still send in older terms.
     pub(super) fn promise_before_kill(&self, node: usize) -> Option<Promise> {
         self.nodes[node].before_kill
     }
 
-    /// Whether a leader made this entry. Any other is a placeholder that all logs begin with.
-    pub(super) fn is_real(&self, entry: Position) -> bool {
+    /// Returns whether `entry` is from a term that had an election. Any other entry is a
+    /// placeholder at the start of every log.
+    pub(super) fn is_real_entry(&self, entry: LogPosition) -> bool {
         self.terms.contains(&entry.term)
     }
 
-    /// The number of terms that had a candidate.
+    /// Returns the number of terms that had a candidate.
     pub(super) fn term_count(&self) -> usize {
         self.terms.len()
     }
 
+    /// Returns whether `node` may have received a majority of the votes in `term`.
     pub(super) fn has_won(&self, node: usize, term: i64) -> bool {
         let candidate = self.candidates.get(&(term, node));
         candidate.is_some_and(|one| one.votes.len() >= majority(self.nodes.len()))
     }
 
-    /// The end of the log with which a node stood for a term.
-    pub(super) fn last_of(&self, node: usize, term: i64) -> Option<(Position, Witness)> {
+    /// Returns the last log entry that `node` reported as a candidate in `term`.
+    pub(super) fn candidate_last_entry(
+        &self,
+        node: usize,
+        term: i64,
+    ) -> Option<(LogPosition, Witness)> {
         self.candidates.get(&(term, node))?.last
     }
 
-    /// A node acts in a term, which must not be below that of `earlier`.
-    pub(super) fn acts(&mut self, act: &Act<'_>, earlier: Option<Promise>, verb: &str) -> Judged {
-        let (new, node) = (self.promise_of(act), &mut self.nodes[act.node]);
-        if let Some(earlier) = earlier.filter(|earlier| earlier.term > act.term) {
-            let (name, term, newer) = (act.name(), act.term, earlier.term);
+    /// Checks that the action's term is not below that of `earlier`, and updates the node's
+    /// promise.
+    pub(super) fn check_term(
+        &mut self,
+        action: &Action<'_>,
+        earlier: Option<Promise>,
+        verb: &str,
+    ) -> SafetyResult {
+        let (new, node) = (self.new_promise(action), &mut self.nodes[action.node]);
+        if let Some(earlier) = earlier.filter(|earlier| earlier.term > action.term) {
+            let (name, term, newer) = (action.node_name(), action.term, earlier.term);
             let text = format!("{name} {verb} term {term}, but had already reached term {newer}");
-            let breach = match earlier.kills < node.kills {
-                true => Breach::new("forgotten-term", format!("{text} before it was killed")),
-                false => Breach::new("stale-term", format!("{text} before that request arrived")),
+            let violation = match earlier.kills < node.kills {
+                true => {
+                    SafetyViolation::new("forgotten-term", format!("{text} before it was killed"))
+                }
+                false => SafetyViolation::new(
+                    "stale-term",
+                    format!("{text} before that request arrived"),
+                ),
             };
-            return Err(breach.after([earlier.witness]));
+            return Err(violation.with_witnesses([earlier.witness]));
         }
-        if node.promise.is_none_or(|old| old.term <= act.term) {
+        if node.promise.is_none_or(|old| old.term <= action.term) {
             node.promise = Some(new);
         }
         Ok(())
     }
 
-    fn promise_of(&self, act: &Act<'_>) -> Promise {
+    fn new_promise(&self, action: &Action<'_>) -> Promise {
         Promise {
-            term: act.term,
-            witness: act.witness,
-            kills: self.nodes[act.node].kills,
+            term: action.term,
+            witness: action.witness,
+            kills: self.nodes[action.node].kills,
         }
     }
 
-    /// A node asks for votes, and so has given its own.
-    pub(super) fn stands(&mut self, act: &Act<'_>, last: Position) -> Judged {
-        self.terms.insert(act.term);
-        let candidate = self.candidates.entry((act.term, act.node)).or_default();
-        candidate.last.get_or_insert((last, act.witness));
-        self.count_vote(act, act.node);
-        self.votes(act, act.node)
+    /// Records a candidacy and checks the candidate's implicit vote for itself.
+    pub(super) fn check_candidacy(
+        &mut self,
+        action: &Action<'_>,
+        last: LogPosition,
+    ) -> SafetyResult {
+        self.terms.insert(action.term);
+        let candidate = self
+            .candidates
+            .entry((action.term, action.node))
+            .or_default();
+        candidate.last.get_or_insert((last, action.witness));
+        self.record_vote(action, action.node);
+        self.check_vote(action, action.node)
     }
 
-    /// Counts what may be a vote.
-    pub(super) fn count_vote(&mut self, act: &Act<'_>, candidate: usize) {
-        let candidate = self.candidates.entry((act.term, candidate)).or_default();
-        candidate.votes.entry(act.node).or_insert(act.witness);
+    /// Records a possible vote for `candidate`.
+    pub(super) fn record_vote(&mut self, action: &Action<'_>, candidate: usize) {
+        let candidate = self.candidates.entry((action.term, candidate)).or_default();
+        candidate.votes.entry(action.node).or_insert(action.witness);
     }
 
-    /// Judges what certainly is a vote.
-    pub(super) fn votes(&mut self, act: &Act<'_>, candidate: usize) -> Judged {
-        let vote = self.promise_of(act);
-        let first = self.votes.entry((act.term, act.node));
+    /// Checks that a definite vote does not conflict with an earlier vote in the same term.
+    pub(super) fn check_vote(&mut self, action: &Action<'_>, candidate: usize) -> SafetyResult {
+        let vote = self.new_promise(action);
+        let first = self.votes.entry((action.term, action.node));
         let (other, first) = *first.or_insert((candidate, vote));
         if other == candidate {
             return Ok(());
         }
-        let name = |node: usize| match node == act.node {
+        let name = |node: usize| match node == action.node {
             true => "itself",
-            false => &act.names[node],
+            false => &action.names[node],
         };
         let when = match first.kills < vote.kills {
             true => " before it was killed",
@@ -146,29 +176,32 @@ impl Elections {
         };
         let text = format!(
             "{} voted for {} in term {}, but had already voted for {} in that term{when}",
-            act.name(),
+            action.node_name(),
             name(candidate),
-            act.term,
+            action.term,
             name(other),
         );
-        Err(Breach::new("double-vote", text).after([first.witness]))
+        Err(SafetyViolation::new("double-vote", text).with_witnesses([first.witness]))
     }
 
-    /// A node sends `append_entries`.
-    pub(super) fn leads(&mut self, act: &Act<'_>) -> Judged {
-        if self.has_won(act.node, act.term) {
+    /// Checks that the sender of an `append_entries` request won the election for its term.
+    pub(super) fn check_leader(&mut self, action: &Action<'_>) -> SafetyResult {
+        if self.has_won(action.node, action.term) {
             return Ok(());
         }
-        let candidate = self.candidates.entry((act.term, act.node)).or_default();
+        let candidate = self
+            .candidates
+            .entry((action.term, action.node))
+            .or_default();
         let votes = &candidate.votes;
         let text = format!(
             "{} acted as leader in term {} with {} of the {} required votes{}",
-            act.name(),
-            act.term,
+            action.node_name(),
+            action.term,
             votes.len(),
             majority(self.nodes.len()),
-            act.list(votes.keys().copied()),
+            action.format_nodes(votes.keys().copied()),
         );
-        Err(Breach::new("unelected-leader", text).after(votes.values().copied()))
+        Err(SafetyViolation::new("unelected-leader", text).with_witnesses(votes.values().copied()))
     }
 }

@@ -1,113 +1,126 @@
-//! Log matching, and what the log of each node must hold and can hold.
+//! Log rules: the Log Matching property, and the entries that each node must have or may have.
 
 use std::hash::BuildHasher;
 
-use checker::canonical;
+use checker::canonical_json;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
-use super::elections::Elections;
-use super::message::{Position, Request};
-use super::{Act, Breach, Judged, Witness};
+use super::elections::ElectionChecker;
+use super::message::{LogPosition, Request};
+use super::{Action, SafetyResult, SafetyViolation, Witness};
 
 /// An entry as it was first sent.
 struct Entry {
-    /// Hashes of its `op`: as written, which saves parsing, and in canonical form.
-    op: [u64; 2],
+    /// Hashes of the entry's `op`: the raw JSON, which avoids parsing, and the canonical form.
+    op_hashes: [u64; 2],
     previous_term: i64,
     witness: Witness,
 }
 
 #[derive(Debug, Clone, Default)]
-struct Node {
-    /// The newest term of an `append_entries` that has reached it.
+struct NodeState {
+    /// The highest term of any `append_entries` delivered to the node.
     leader_term: Option<i64>,
-    /// The newest term in which it has acknowledged or sent entries, and the last of them.
-    held: Option<(i64, Position, Witness)>,
-    /// Whether it was killed since.
+    /// The latest term in which the node acknowledged or sent entries, and the last of those
+    /// entries.
+    last_known: Option<(i64, LogPosition, Witness)>,
+    /// Whether the node was killed after `last_known` was recorded.
     was_killed: bool,
-    /// Whether it was sent a snapshot, which changes its log in ways that are not followed.
+    /// Whether the node was sent a snapshot. Snapshots change the log in ways that are not tracked.
     has_snapshot: bool,
 }
 
-impl Node {
-    fn holds(&mut self, act: &Act<'_>, last: Position) {
+impl NodeState {
+    fn record_last_entry(&mut self, action: &Action<'_>, last: LogPosition) {
         if self
-            .held
-            .is_none_or(|old| (old.0, old.1) < (act.term, last))
+            .last_known
+            .is_none_or(|old| (old.0, old.1) < (action.term, last))
         {
-            (self.held, self.was_killed) = (Some((act.term, last, act.witness)), false);
+            (self.last_known, self.was_killed) = (Some((action.term, last, action.witness)), false);
         }
     }
 }
 
-pub(super) struct Logs {
-    nodes: Vec<Node>,
-    entries: FxHashMap<Position, Entry>,
-    /// By node and entry: the deliveries that it has not refused.
-    offered: FxHashMap<(usize, Position), u32>,
+/// Tracks the entries that each node has, and checks the log rules.
+pub(super) struct LogChecker {
+    nodes: Vec<NodeState>,
+    entries: FxHashMap<LogPosition, Entry>,
+    /// The number of deliveries that were not rejected, by node and entry.
+    offered: FxHashMap<(usize, LogPosition), u32>,
 }
 
-impl Logs {
+impl LogChecker {
     pub(super) fn new(node_count: usize) -> Self {
         Self {
-            nodes: vec![Node::default(); node_count],
+            nodes: vec![NodeState::default(); node_count],
             entries: FxHashMap::default(),
             offered: FxHashMap::default(),
         }
     }
 
-    /// A leader may send entries before it stores them; a follower stores them before its reply.
-    pub(super) fn killed(&mut self, node: usize) {
+    /// Records that `node` was killed. Entries that it only sent as leader may be lost, because a
+    /// leader may send entries before it persists them. A follower must persist entries before it
+    /// replies.
+    pub(super) fn on_kill(&mut self, node: usize) {
         let node = &mut self.nodes[node];
-        node.held.take_if(|(.., [request, reply])| request == reply);
+        node.last_known
+            .take_if(|(.., [request, reply])| request == reply);
         node.was_killed = true;
     }
 
-    pub(super) fn gets_snapshot(&mut self, node: usize) {
+    /// Records that `node` was sent a snapshot.
+    pub(super) fn on_snapshot(&mut self, node: usize) {
         self.nodes[node].has_snapshot = true;
     }
 
-    /// Whether a leader of a later term may have changed the node's log.
-    pub(super) fn has_heard_after(&self, node: usize, term: i64) -> bool {
+    /// Returns whether a leader of a term after `term` may have changed the node's log.
+    pub(super) fn has_newer_leader(&self, node: usize, term: i64) -> bool {
         self.nodes[node].leader_term > Some(term)
     }
 
-    /// A leader sends entries: an index and a term stand for one entry, after one log.
-    pub(super) fn sends(&mut self, act: &Act<'_>, request: &Request, ops: &[&str]) -> Judged {
+    /// Checks Log Matching for the entries that a leader sends. Entries with the same index and
+    /// term must have the same `op` and predecessor.
+    pub(super) fn check_log_matching(
+        &mut self,
+        action: &Action<'_>,
+        request: &Request,
+        ops: &[&str],
+    ) -> SafetyResult {
         for ((entry, previous), op) in request.entries.iter().zip(request.positions()).zip(ops) {
-            let written = FxBuildHasher.hash_one(op);
-            let value = || {
+            let raw_hash = FxBuildHasher.hash_one(op);
+            let canonical_hash = || {
                 let value = serde_json::from_str(op).unwrap_or_default();
-                FxBuildHasher.hash_one(canonical(&value))
+                FxBuildHasher.hash_one(canonical_json(&value))
             };
             let previous_term = previous.term.max(0);
             let first = self.entries.entry(*entry).or_insert_with(|| Entry {
-                op: [written, value()],
+                op_hashes: [raw_hash, canonical_hash()],
                 previous_term,
-                witness: act.witness,
+                witness: action.witness,
             });
-            let difference = if first.op[0] != written && first.op[1] != value() {
-                "with an `op` that differs from an earlier copy of that entry".to_owned()
-            } else if first.previous_term != previous_term {
-                let before = first.previous_term;
-                format!(
-                    "after an entry of term {previous_term}, but the same entry previously \
+            let difference =
+                if first.op_hashes[0] != raw_hash && first.op_hashes[1] != canonical_hash() {
+                    "with an `op` that differs from an earlier copy of that entry".to_owned()
+                } else if first.previous_term != previous_term {
+                    let before = first.previous_term;
+                    format!(
+                        "after an entry of term {previous_term}, but the same entry previously \
                      followed an entry of term {before}"
-                )
-            } else {
-                continue;
-            };
-            let text = format!("{} sent {entry} {difference}", act.name());
-            return Err(Breach::new("log-mismatch", text).after([first.witness]));
+                    )
+                } else {
+                    continue;
+                };
+            let text = format!("{} sent {entry} {difference}", action.node_name());
+            return Err(SafetyViolation::new("log-mismatch", text).with_witnesses([first.witness]));
         }
         if let Some(last) = request.entries.last() {
-            self.nodes[act.node].holds(act, *last);
+            self.nodes[action.node].record_last_entry(action, *last);
         }
         Ok(())
     }
 
-    /// An `append_entries` reaches a node.
-    pub(super) fn offer(&mut self, node: usize, request: &Request) {
+    /// Records the delivery of an `append_entries` request to `node`.
+    pub(super) fn on_delivery(&mut self, node: usize, request: &Request) {
         let newest = &mut self.nodes[node].leader_term;
         *newest = Some(request.term).max(*newest);
         for entry in &request.entries {
@@ -115,79 +128,98 @@ impl Logs {
         }
     }
 
-    /// The node refuses it.
-    pub(super) fn refuses(&mut self, node: usize, request: &Request) {
+    /// Records that `node` rejected a request.
+    pub(super) fn on_reject(&mut self, node: usize, request: &Request) {
         for entry in &request.entries {
             let count = self.offered.entry((node, *entry)).or_default();
             *count = count.saturating_sub(1);
         }
     }
 
-    /// The node accepts it, and so must have the entry before the new ones. A heartbeat says
-    /// nothing: some right programs answer it without a look at their log.
-    pub(super) fn accepts(&mut self, act: &Act<'_>, request: &Request, all: &Elections) -> Judged {
-        let (node, base) = (&mut self.nodes[act.node], request.base);
+    /// Checks that a node that accepts new entries has the entry before them. Heartbeats are
+    /// ignored, because some correct implementations accept them without consulting the log.
+    pub(super) fn check_accept(
+        &mut self,
+        action: &Action<'_>,
+        request: &Request,
+        elections: &ElectionChecker,
+    ) -> SafetyResult {
+        let (node, base) = (&mut self.nodes[action.node], request.base);
         if request.entries.is_empty() || node.has_snapshot {
             return Ok(());
         }
-        let offered = self.offered.get(&(act.node, base));
-        if all.is_real(base)
+        let offered = self.offered.get(&(action.node, base));
+        if elections.is_real_entry(base)
             && offered.is_none_or(|count| *count == 0)
-            && !all.has_won(act.node, base.term)
+            && !elections.has_won(action.node, base.term)
         {
             let text = format!(
                 "{} accepted entries that follow {base} without ever accepting that entry",
-                act.name()
+                action.node_name()
             );
-            return Err(self.with_rival(act.node, base, text, all));
+            return Err(self.unmatched_append_violation(action.node, base, text, elections));
         }
-        node.holds(act, request.last());
+        node.record_last_entry(action, request.last());
         Ok(())
     }
 
-    /// Adds the entry that the node has in the place of `base`, if that is known.
-    fn with_rival(&self, node: usize, base: Position, text: String, all: &Elections) -> Breach {
-        let rivals = self.entries.iter().filter(|(entry, _)| {
+    /// Builds an `unmatched-append` violation that includes the node's conflicting entry at the
+    /// index of `base`, if it is known.
+    fn unmatched_append_violation(
+        &self,
+        node: usize,
+        base: LogPosition,
+        text: String,
+        elections: &ElectionChecker,
+    ) -> SafetyViolation {
+        let conflicts = self.entries.iter().filter(|(entry, _)| {
             let was_offered = self.offered.get(&(node, **entry)) > Some(&0);
-            entry.index == base.index && (was_offered || all.has_won(node, entry.term))
+            entry.index == base.index && (was_offered || elections.has_won(node, entry.term))
         });
-        let rival = rivals.max_by_key(|(entry, _)| **entry);
-        let text = match rival {
+        let conflict = conflicts.max_by_key(|(entry, _)| **entry);
+        let text = match conflict {
             Some((entry, _)) => format!(
                 "{text}. Its own entry at that index is from term {}",
                 entry.term
             ),
             None => text,
         };
-        Breach::new("unmatched-append", text).after(rival.map(|(_, entry)| entry.witness))
+        SafetyViolation::new("unmatched-append", text)
+            .with_witnesses(conflict.map(|(_, entry)| entry.witness))
     }
 
-    /// A node votes for a log that ends with `last`, which must be as up to date as its own.
-    pub(super) fn votes(&self, act: &Act<'_>, candidate: usize, last: Position) -> Judged {
-        let node = &self.nodes[act.node];
-        let Some((term, own, witness)) = node.held else {
+    /// Checks the election restriction: the candidate's log, which ends with `last`, must be at
+    /// least as up to date as the voter's.
+    pub(super) fn check_vote(
+        &self,
+        action: &Action<'_>,
+        candidate: usize,
+        last: LogPosition,
+    ) -> SafetyResult {
+        let node = &self.nodes[action.node];
+        let Some((term, own, witness)) = node.last_known else {
             return Ok(());
         };
-        let is_known = !node.has_snapshot && !self.has_heard_after(act.node, term);
-        if !is_known || term >= act.term || own <= last {
+        let is_known = !node.has_snapshot && !self.has_newer_leader(action.node, term);
+        if !is_known || term >= action.term || own <= last {
             return Ok(());
         }
-        let (name, other, term) = (act.name(), &act.names[candidate], act.term);
+        let (name, other, term) = (action.node_name(), &action.names[candidate], action.term);
         let when = match node.was_killed {
             true => " before it was killed",
             false => "",
         };
         let end = format!("ended at {last}, although {name} had {own}{when}");
-        let breach = match candidate == act.node {
-            true => Breach::new(
+        let violation = match candidate == action.node {
+            true => SafetyViolation::new(
                 "forgotten-entry",
                 format!("{name} started an election in term {term} with a log that {end}"),
             ),
-            false => Breach::new(
+            false => SafetyViolation::new(
                 "outdated-candidate",
                 format!("{name} voted in term {term} for {other}, whose log {end}"),
             ),
         };
-        Err(breach.after([witness]))
+        Err(violation.with_witnesses([witness]))
     }
 }

@@ -1,13 +1,15 @@
-//! The safety rules of Raft (Ongaro and Ousterhout, *In search of an understandable consensus
-//! algorithm*, 2014, figures 2 and 3), judged from its messages in time linear in their size.
+//! Checks the safety rules of Raft from its messages, in time linear in their total size. See
+//! Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm* (2014), figures 2
+//! and 3.
 //!
-//! The monitor ends at the first message that breaks one: later ones are mostly its consequences.
-//! It assumes no first index, no no-op entries, and no order among the threads of a node.
+//! The monitor stops at the first violation, because later ones are usually its consequences. It
+//! makes no assumptions about the first log index, no-op entries, or the order of a node's threads.
 //!
-//! - `message`, `calls`: the four messages, and which request a reply answers.
-//! - `elections`, `logs`, `commits`, `writes`: the rules.
+//! - `message` parses the four message types, and `calls` matches replies to requests.
+//! - `elections`, `logs`, `commits` and `writes` implement the rules.
 //!
-//! Its tests are in the zoo: a right Raft in every interleaving, and broken ones.
+//! The tests are in the zoo, which runs a correct Raft under many interleavings as well as buggy
+//! variants.
 
 mod calls;
 mod commits;
@@ -19,27 +21,27 @@ mod writes;
 use checker::run::{Anomaly, CheckResult};
 use rustc_hash::FxHashMap;
 
-use crate::event::{Event, MessageEvent, MessageStep, NodeEventKind};
-use crate::monitor::{Monitor, NewMonitor};
+use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
+use crate::monitor::{Monitor, MonitorFactory};
 use crate::rules::RawFields;
-use calls::{Answered, Calls, Delivered};
-use commits::Commits;
-use elections::Elections;
-use logs::Logs;
-use message::{Request, TYPES};
-use writes::Writes;
+use calls::{CallTracker, DeliveredRequest, ReplyMatch};
+use commits::CommitChecker;
+use elections::ElectionChecker;
+use logs::LogChecker;
+use message::{MESSAGE_TYPES, Request};
+use writes::WriteChecker;
 
-/// Its monitors, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, NewMonitor)] =
+/// The monitors of this module, by their names in workload files.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] =
     &[(NAME, |setup| Box::new(RaftMonitor::new(setup.node_ids)))];
 
 const NAME: &str = "raft";
 
-/// The numbers of a request and of its reply, or twice that of a request.
+/// The message IDs of a request and its reply. Without a reply, both are the request's ID.
 type Witness = [u64; 2];
 
-/// A node sends a request, or says yes to one.
-struct Act<'a> {
+/// A node sending a request or replying to one.
+struct Action<'a> {
     node: usize,
     /// The term of the request.
     term: i64,
@@ -47,13 +49,13 @@ struct Act<'a> {
     names: &'a [String],
 }
 
-impl Act<'_> {
-    fn name(&self) -> &str {
+impl Action<'_> {
+    fn node_name(&self) -> &str {
         &self.names[self.node]
     }
 
-    /// ` (n0, n2)`; empty without nodes.
-    fn list(&self, nodes: impl Iterator<Item = usize>) -> String {
+    /// Formats node names as ` (n0, n2)`. Returns an empty string if there are none.
+    fn format_nodes(&self, nodes: impl Iterator<Item = usize>) -> String {
         let mut names: Vec<&str> = nodes.map(|node| self.names[node].as_str()).collect();
         names.sort_unstable();
         match names.is_empty() {
@@ -63,20 +65,20 @@ impl Act<'_> {
     }
 }
 
-/// A broken rule.
-struct Breach(Box<Anomaly>);
+/// A violation of a Raft safety rule.
+struct SafetyViolation(Box<Anomaly>);
 
-type Judged = Result<(), Breach>;
+type SafetyResult = Result<(), SafetyViolation>;
 
-impl Breach {
+impl SafetyViolation {
     fn new(kind: &str, mut text: String) -> Self {
         let label = kind[..1].to_uppercase() + &kind[1..].replace('-', " ");
         text.insert_str(0, &format!("{label}: "));
         Self(Box::new(Anomaly::new(kind, text + ".")))
     }
 
-    /// Adds messages to the evidence.
-    fn after(mut self, witnesses: impl IntoIterator<Item = Witness>) -> Self {
+    /// Adds the messages in `witnesses` to the anomaly.
+    fn with_witnesses(mut self, witnesses: impl IntoIterator<Item = Witness>) -> Self {
         self.0.messages.extend(witnesses.into_iter().flatten());
         self.0.messages.sort_unstable();
         self.0.messages.dedup();
@@ -90,82 +92,96 @@ fn majority(node_count: usize) -> usize {
 
 struct RaftMonitor {
     names: Vec<String>,
-    numbers: FxHashMap<String, usize>,
-    calls: Calls,
-    elections: Elections,
-    logs: Logs,
-    commits: Commits,
-    writes: Writes,
-    /// For each of [`TYPES`], whether it was sent. If one is called otherwise, nothing is certain.
+    node_indices: FxHashMap<String, usize>,
+    calls: CallTracker,
+    elections: ElectionChecker,
+    logs: LogChecker,
+    commits: CommitChecker,
+    writes: WriteChecker,
+    /// Whether each of [`MESSAGE_TYPES`] was sent. If a program uses a different name for one, the
+    /// verdict is unknown.
     was_sent: [bool; 4],
-    /// The first wrong message, or why there is no verdict.
-    end: Option<Result<Anomaly, String>>,
+    /// The first violation, or the reason that no verdict is possible.
+    outcome: Option<Result<Anomaly, String>>,
 }
 
 impl RaftMonitor {
     fn new(names: &[String]) -> Self {
         Self {
             names: names.to_vec(),
-            numbers: names.iter().cloned().zip(0..).collect(),
-            calls: Calls::default(),
-            elections: Elections::new(names.len()),
-            logs: Logs::new(names.len()),
-            commits: Commits::new(names.len()),
-            writes: Writes::new(names.len()),
+            node_indices: names.iter().cloned().zip(0..).collect(),
+            calls: CallTracker::default(),
+            elections: ElectionChecker::new(names.len()),
+            logs: LogChecker::new(names.len()),
+            commits: CommitChecker::new(names.len()),
+            writes: WriteChecker::new(names.len()),
             was_sent: [false; 4],
-            end: None,
+            outcome: None,
         }
     }
 
-    /// A type that the verdict rests on and that no node has sent.
+    /// Returns a message type that the verdict depends on but that no node has sent.
     fn missing_type(&self) -> Option<&'static str> {
-        let count = match &self.end {
+        let count = match &self.outcome {
             Some(Ok(anomaly)) if !anomaly.kind.ends_with("commit") => 2,
-            _ => TYPES.len(),
+            _ => MESSAGE_TYPES.len(),
         };
-        (0..count).find(|i| !self.was_sent[*i]).map(|i| TYPES[i])
+        (0..count)
+            .find(|i| !self.was_sent[*i])
+            .map(|i| MESSAGE_TYPES[i])
     }
 
-    /// The error is a field that cannot be read.
+    /// Checks a message between two nodes. Fails with the name of a missing or invalid field.
     fn on_message(&mut self, message: &MessageEvent, link: [usize; 2]) -> Result<(), &'static str> {
-        let (fields, [src, dest]) = (RawFields::of(&message.body), link);
-        let (kind, is_sent) = (fields.kind(), message.step == MessageStep::Send);
-        let Some(number) = TYPES.iter().position(|name| *name == kind) else {
+        let (fields, [src, dest]) = (RawFields::from_body(&message.body), link);
+        let (kind, is_sent) = (
+            fields.message_type(),
+            message.kind == MessageEventKind::Send,
+        );
+        let Some(type_index) = MESSAGE_TYPES.iter().position(|name| *name == kind) else {
             if kind.to_ascii_lowercase().contains("snapshot") {
-                self.logs.gets_snapshot(dest);
+                self.logs.on_snapshot(dest);
             }
             return Ok(());
         };
-        self.was_sent[number] = true;
-        let (is_vote, is_reply, id) = (number < 2, number % 2 == 1, message.id);
-        let judged = match (is_reply, is_sent) {
-            _ if self.end.is_some() => Ok(()),
+        self.was_sent[type_index] = true;
+        let (is_vote, is_reply, id) = (type_index < 2, type_index % 2 == 1, message.id);
+        let result = match (is_reply, is_sent) {
+            _ if self.outcome.is_some() => Ok(()),
             (false, true) => {
-                let (request, ops) = Request::read(&fields, is_vote)?;
+                let (request, ops) = Request::parse(&fields, is_vote)?;
                 self.writes.on_request(id, &request);
-                let judged = self.on_request(src, id, &request, &ops);
-                judged.map_err(|breach| breach.after([[id; 2]]))
+                let result = self.on_request(src, id, &request, &ops);
+                result.map_err(|violation| violation.with_witnesses([[id; 2]]))
             }
             (false, false) => {
-                self.on_delivery(link, id, Request::read(&fields, is_vote)?.0);
+                self.on_delivery(link, id, Request::parse(&fields, is_vote)?.0);
                 Ok(())
             }
             (true, true) => {
-                let (msg_id, is_yes) = message::reply(&fields, is_vote)?;
-                let answered = self.calls.answer((dest, src, is_vote, msg_id), is_yes);
-                self.on_reply(link, id, &answered.ok_or("in_reply_to")?, is_yes)
+                let (msg_id, is_success) = message::parse_reply(&fields, is_vote)?;
+                let matched = self
+                    .calls
+                    .match_reply((dest, src, is_vote, msg_id), is_success);
+                self.on_reply(link, id, &matched.ok_or("in_reply_to")?, is_success)
             }
             (true, false) => Ok(()),
         };
-        if let Err(Breach(mut anomaly)) = judged {
+        if let Err(SafetyViolation(mut anomaly)) = result {
             anomaly.nodes.push(self.names[src].clone());
-            self.end = Some(Ok(*anomaly));
+            self.outcome = Some(Ok(*anomaly));
         }
         Ok(())
     }
 
-    fn on_request(&mut self, node: usize, id: u64, request: &Request, ops: &[&str]) -> Judged {
-        let act = &Act {
+    fn on_request(
+        &mut self,
+        node: usize,
+        id: u64,
+        request: &Request,
+        ops: &[&str],
+    ) -> SafetyResult {
+        let action = &Action {
             node,
             term: request.term,
             witness: [id; 2],
@@ -174,66 +190,74 @@ impl RaftMonitor {
         let earlier = self.elections.promise_before_kill(node);
         if request.is_vote() {
             self.elections
-                .acts(act, earlier, "started an election in")?;
-            self.elections.stands(act, request.base)?;
-            return self.logs.votes(act, node, request.base);
+                .check_term(action, earlier, "started an election in")?;
+            self.elections.check_candidacy(action, request.base)?;
+            return self.logs.check_vote(action, node, request.base);
         }
-        self.elections.acts(act, earlier, "acted as leader in")?;
-        self.elections.leads(act)?;
-        // A thread of a leadership that is over may send its old term with parts of a newer log.
+        self.elections
+            .check_term(action, earlier, "acted as leader in")?;
+        self.elections.check_leader(action)?;
+        // A thread from an earlier leadership may send its old term along with parts of a newer
+        // log.
         let newest = self.elections.promise(node).map(|promise| promise.term);
-        if newest > Some(act.term) || self.logs.has_heard_after(node, act.term) {
+        if newest > Some(action.term) || self.logs.has_newer_leader(node, action.term) {
             return Ok(());
         }
-        self.logs.sends(act, request, ops)?;
-        self.commits.leads(act, request, &self.elections)
+        self.logs.check_log_matching(action, request, ops)?;
+        self.commits.check_append(action, request, &self.elections)
     }
 
     fn on_delivery(&mut self, [src, dest]: [usize; 2], id: u64, request: Request) {
         if !request.is_vote() {
-            self.logs.offer(dest, &request);
+            self.logs.on_delivery(dest, &request);
         }
         let key = (src, dest, request.is_vote(), request.msg_id);
-        let delivered = Delivered {
+        let delivered = DeliveredRequest {
             id,
             request,
             promise: self.elections.promise(dest),
         };
-        self.calls.deliver(key, delivered);
+        self.calls.on_delivery(key, delivered);
     }
 
-    fn on_reply(&mut self, link: [usize; 2], id: u64, to: &Answered, is_yes: bool) -> Judged {
+    fn on_reply(
+        &mut self,
+        link: [usize; 2],
+        id: u64,
+        matched: &ReplyMatch,
+        is_success: bool,
+    ) -> SafetyResult {
         let [node, caller] = link;
-        for delivered in &to.requests {
+        for delivered in &matched.requests {
             let request = &delivered.request;
-            let act = &Act {
+            let action = &Action {
                 node,
                 term: request.term,
                 witness: [delivered.id, id],
                 names: &self.names,
             };
-            match (is_yes, request.is_vote()) {
-                (true, true) => self.elections.count_vote(act, caller),
+            match (is_success, request.is_vote()) {
+                (true, true) => self.elections.record_vote(action, caller),
                 (true, false) => {
-                    self.commits.count_match(act, request.last());
+                    self.commits.record_match(action, request.last());
                     self.writes.on_accept(node, request.last());
                 }
-                (false, _) if to.is_certain => self.logs.refuses(node, request),
+                (false, _) if matched.is_certain => self.logs.on_reject(node, request),
                 (false, _) => {}
             }
-            if is_yes && to.is_certain {
+            if is_success && matched.is_certain {
                 let (elections, logs) = (&mut self.elections, &mut self.logs);
                 let name = &self.names[caller];
-                let judged = match request.is_vote() {
+                let result = match request.is_vote() {
                     true => elections
-                        .acts(act, delivered.promise, "voted in")
-                        .and_then(|()| elections.votes(act, caller))
-                        .and_then(|()| logs.votes(act, caller, request.base)),
+                        .check_term(action, delivered.promise, "voted in")
+                        .and_then(|()| elections.check_vote(action, caller))
+                        .and_then(|()| logs.check_vote(action, caller, request.base)),
                     false => elections
-                        .acts(act, delivered.promise, &format!("followed {name} in"))
-                        .and_then(|()| logs.accepts(act, request, elections)),
+                        .check_term(action, delivered.promise, &format!("followed {name} in"))
+                        .and_then(|()| logs.check_accept(action, request, elections)),
                 };
-                judged.map_err(|breach| breach.after([act.witness]))?;
+                result.map_err(|violation| violation.with_witnesses([action.witness]))?;
             }
         }
         Ok(())
@@ -246,14 +270,15 @@ impl Monitor for RaftMonitor {
     }
 
     fn on_event(&mut self, event: &Event) {
-        let number = |name: &str| self.numbers.get(name).copied();
+        let node_index = |name: &str| self.node_indices.get(name).copied();
         match event {
-            Event::Message(message) if message.step != MessageStep::Drop => {
-                if let (Some(src), Some(dest)) = (number(&message.src), number(&message.dest))
+            Event::Message(message) if message.kind != MessageEventKind::Drop => {
+                if let (Some(src), Some(dest)) =
+                    (node_index(&message.src), node_index(&message.dest))
                     && src != dest
                     && let Err(field) = self.on_message(message, [src, dest])
                 {
-                    self.end = Some(Err(format!(
+                    self.outcome = Some(Err(format!(
                         "Not tested: `{field}` is missing or invalid in this message from {}: \
                          {:.200}",
                         message.src,
@@ -261,11 +286,11 @@ impl Monitor for RaftMonitor {
                     )));
                 }
             }
-            Event::Complete(op) if self.end.is_none() => self.writes.on_complete(op),
+            Event::Complete(op) if self.outcome.is_none() => self.writes.on_complete(op),
             Event::Node(event) if matches!(event.kind, NodeEventKind::Killed) => {
-                if let Some(node) = number(&event.node) {
-                    self.elections.killed(node);
-                    self.logs.killed(node);
+                if let Some(node) = node_index(&event.node) {
+                    self.elections.on_kill(node);
+                    self.logs.on_kill(node);
                 }
             }
             _ => {}
@@ -273,26 +298,27 @@ impl Monitor for RaftMonitor {
     }
 
     fn is_violated(&self) -> bool {
-        matches!(self.end, Some(Ok(_))) && self.missing_type().is_none()
+        matches!(self.outcome, Some(Ok(_))) && self.missing_type().is_none()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let (terms, entries) = (self.elections.term_count(), self.commits.count());
+        let (terms, entries) = (self.elections.term_count(), self.commits.committed_count());
         let missing = self.missing_type();
-        // A wrong message, such as a commit by a minority, is the cause of an early response.
-        let end = self.end.take().or(self.writes.violation.take().map(Ok));
+        // Prefer a message-level violation, such as a minority commit, because it causes early
+        // responses.
+        let end = self.outcome.take().or(self.writes.violation.take().map(Ok));
         let result = match (end, missing) {
-            (Some(Err(doubt)), _) => CheckResult::unknown(NAME, doubt),
+            (Some(Err(reason)), _) => CheckResult::unknown(NAME, reason),
             (_, Some(kind)) => CheckResult::unknown(
                 NAME,
                 format!("Not tested: no node sent {kind}. See `splitbrain explain raft`."),
             ),
             (Some(Ok(anomaly)), None) => CheckResult::from_anomalies(NAME, vec![anomaly], ""),
             (None, None) => CheckResult::valid(NAME, "No message violated Raft's rules.")
-                .if_tested(entries as u64, "no leader committed an entry"),
+                .require_coverage(entries as u64, "no leader committed an entry"),
         };
         result
-            .with_figure("terms", terms)
-            .with_figure("committed", entries)
+            .with_stat("terms", terms)
+            .with_stat("committed", entries)
     }
 }

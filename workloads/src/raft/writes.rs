@@ -1,4 +1,4 @@
-//! Acknowledged writes: each needs an entry that a majority has stored.
+//! Checks that a majority has stored each write before it is acknowledged.
 //!
 //! An `op` may be any JSON, and an entry may hold a batch, so entries are not matched with writes.
 //! The entry of a write is first sent after the write was invoked, and so is every later entry of
@@ -8,18 +8,19 @@ use checker::run::{Anomaly, Operation};
 use rustc_hash::FxHashMap;
 
 use super::majority;
-use super::message::{Position, Request};
+use super::message::{LogPosition, Request};
 
-pub(super) struct Writes {
-    /// The number of the message in which each entry was first sent.
-    first_sent: FxHashMap<Position, u64>,
-    /// By node: the greatest such number among the entries that it has accepted as a follower.
+/// Detects writes that are acknowledged before they are replicated.
+pub(super) struct WriteChecker {
+    /// The ID of the message in which each entry was first sent.
+    first_sent: FxHashMap<LogPosition, u64>,
+    /// For each node, the highest such ID among the entries that it has accepted as a follower.
     newest_accepted: Vec<Option<u64>>,
     /// The first write that was acknowledged too early.
     pub(super) violation: Option<Anomaly>,
 }
 
-impl Writes {
+impl WriteChecker {
     pub(super) fn new(node_count: usize) -> Self {
         Self {
             first_sent: FxHashMap::default(),
@@ -36,11 +37,12 @@ impl Writes {
     }
 
     /// Records that a follower may have accepted a log that ends with `last`.
-    pub(super) fn on_accept(&mut self, node: usize, last: Position) {
+    pub(super) fn on_accept(&mut self, node: usize, last: LogPosition) {
         let newest = &mut self.newest_accepted[node];
         *newest = self.first_sent.get(&last).copied().max(*newest);
     }
 
+    /// Checks that enough followers accepted a new entry before a write was acknowledged.
     pub(super) fn on_complete(&mut self, op: &Operation) {
         let (f, node) = (&op.invocation.f, &op.invocation.node);
         if !op.is_ok() || f == "read" || self.violation.is_some() {

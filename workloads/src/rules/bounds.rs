@@ -1,67 +1,71 @@
-//! Bounded existence (`at_most`), and the messages that nodes may send at all.
+//! Bounded existence (`at_most`), and the allowlist of messages between nodes.
 
 use std::collections::VecDeque;
 
-use super::context::Context;
-use super::message::{Message, Sent};
-use super::property::{Groups, Property, Tally};
-use crate::pattern::{Bindings, Name};
+use super::context::RuleContext;
+use super::message::{Message, MessageMeta};
+use super::property::{GroupMap, Property, RuleStatus};
+use crate::pattern::{Bindings, VarName};
 
-/// Number of earlier messages that are shown beside one that is too many.
-const SHOWN: usize = 3;
-/// Sums of decimal fractions may be too great by this much.
-const ROUNDING: f64 = 1e-6;
+/// The number of earlier messages to show with one that exceeds the limit.
+const MAX_WITNESS_MESSAGES: usize = 3;
+/// The tolerance for floating-point rounding errors in sums.
+const EPSILON: f64 = 1e-6;
 
-/// A count or a sum has a bound.
+/// Checks an upper bound on the number of messages or the sum of a variable.
 pub(super) struct AtMost {
-    pub(super) most: u64,
-    pub(super) sum: Option<Name>,
-    pub(super) groups: Groups<Count>,
+    pub(super) limit: u64,
+    pub(super) sum: Option<VarName>,
+    pub(super) groups: GroupMap<GroupTotal>,
 }
 
+/// The running total of one group of messages.
 #[derive(Default)]
-pub(super) struct Count {
+pub(super) struct GroupTotal {
     total: f64,
-    /// The messages of the time window with their amounts; without one, the last few.
-    counted: VecDeque<(Sent, f64)>,
-    /// Totals above the bound that the answer to a pending request may still excuse.
+    /// The messages in the time window, with their amounts. Without a window, only the last few are
+    /// kept.
+    window: VecDeque<(MessageMeta, f64)>,
+    /// Totals above the limit that the response to a pending `minus` request may still bring back
+    /// within it.
     excesses: Vec<Excess>,
 }
 
 struct Excess {
     total: f64,
-    wrong: Sent,
-    before: Vec<Sent>,
+    message: MessageMeta,
+    before: Vec<MessageMeta>,
     group: String,
 }
 
 impl AtMost {
-    fn amount(&self, facts: &Bindings<'_>) -> f64 {
-        self.sum
-            .map_or(1.0, |name| facts.value(name).as_f64().unwrap_or_default())
+    fn amount(&self, bindings: &Bindings<'_>) -> f64 {
+        self.sum.map_or(1.0, |name| {
+            bindings.get_or_null(name).as_f64().unwrap_or_default()
+        })
     }
 
-    fn report(&self, excess: &Excess, context: &Context, tally: &mut Tally) {
+    fn report(&self, excess: &Excess, context: &RuleContext, status: &mut RuleStatus) {
         let Excess {
             total,
-            wrong,
+            message: wrong,
             before,
             group,
         } = excess;
-        tally.broken(context, wrong.src, before.iter().chain([wrong]), |rule| {
+        status.record_violation(context, wrong.src, before.iter().chain([wrong]), |rule| {
             let within = rule
                 .within_ns
                 .map(|ns| format!(" within {} s", ns as f64 / 1e9));
-            let (within, most) = (within.unwrap_or_default(), self.most);
+            let (within, limit) = (within.unwrap_or_default(), self.limit);
             match self.sum {
                 Some(name) => format!(
-                    "brought the sum of {name} to {total}{group}{within}, but the limit is {most}"
+                    "brought the sum of {name} to {total}{group}{within}, but the limit is {limit}"
                 ),
-                None if most == 0 && rule.others.is_empty() => {
+                None if limit == 0 && rule.related.is_empty() => {
                     format!("sent a forbidden message{group}")
                 }
                 None => {
-                    format!("brought the count to {total}{group}{within}, but the limit is {most}")
+                    format!("brought the count to {total}{group}{within}, but the limit is {limit}")
                 }
             }
         });
@@ -69,17 +73,17 @@ impl AtMost {
 }
 
 impl Property for AtMost {
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
-        let (rule, sent, bound) = (tally.rule, message.sent, self.most as f64 + ROUNDING);
-        rule.facts(&rule.others, message, |_, facts| {
-            let amount = self.amount(facts);
-            let count = self.groups.of(0, &rule.per, facts);
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+        let (rule, sent, bound) = (status.rule, message.sent, self.limit as f64 + EPSILON);
+        rule.for_each_match(&rule.related, message, |_, bindings| {
+            let amount = self.amount(bindings);
+            let count = self.groups.get_or_insert(0, &rule.per, bindings);
             count.total -= amount;
-            // It may have taken effect at any time since its request.
+            // The decrease may have taken effect at any time since it was requested.
             let since = sent.request.unwrap_or(sent.id);
             let first = count
                 .excesses
-                .partition_point(|excess| excess.wrong.id < since);
+                .partition_point(|excess| excess.message.id < since);
             for mut excess in count.excesses.split_off(first) {
                 excess.total -= amount;
                 count
@@ -87,80 +91,81 @@ impl Property for AtMost {
                     .extend((excess.total > bound).then_some(excess));
             }
         });
-        tally.when(message, context, |tally, facts| {
-            let amount = self.amount(facts);
-            let count = self.groups.of(0, &rule.per, facts);
+        status.for_each_trigger(message, context, |status, bindings| {
+            let amount = self.amount(bindings);
+            let count = self.groups.get_or_insert(0, &rule.per, bindings);
             if let Some(within_ns) = rule.within_ns {
-                let is_old = |(old, _): &mut (Sent, f64)| old.time_ns + within_ns < sent.time_ns;
-                while let Some((_, amount)) = count.counted.pop_front_if(is_old) {
+                let is_old =
+                    |(old, _): &mut (MessageMeta, f64)| old.time_ns + within_ns < sent.time_ns;
+                while let Some((_, amount)) = count.window.pop_front_if(is_old) {
                     count.total -= amount;
                 }
-            } else if count.counted.len() > SHOWN {
-                count.counted.pop_front();
+            } else if count.window.len() > MAX_WITNESS_MESSAGES {
+                count.window.pop_front();
             }
             count.total += amount;
             let excess = (count.total > bound).then(|| Excess {
                 total: count.total,
-                wrong: sent,
+                message: sent,
                 before: count
-                    .counted
+                    .window
                     .iter()
-                    .take(SHOWN)
+                    .take(MAX_WITNESS_MESSAGES)
                     .map(|(sent, _)| *sent)
                     .collect(),
-                group: rule.group(facts),
+                group: rule.format_group(bindings),
             });
-            // Most groups have one message.
+            // Avoid overallocating, because most groups only ever have one message.
             count
-                .counted
-                .reserve_exact(usize::from(count.counted.is_empty()));
-            count.counted.push_back((sent, amount));
+                .window
+                .reserve_exact(usize::from(count.window.is_empty()));
+            count.window.push_back((sent, amount));
             match excess {
-                Some(excess) if rule.others.is_empty() => self.report(&excess, context, tally),
+                Some(excess) if rule.related.is_empty() => self.report(&excess, context, status),
                 excess => count.excesses.extend(excess),
             }
         });
     }
 
-    fn finish(&mut self, context: &Context, tally: &mut Tally) {
+    fn finish(&mut self, context: &RuleContext, status: &mut RuleStatus) {
         let mut all: Vec<&Excess> = self
             .groups
-            .all
+            .values
             .iter()
             .flat_map(|count| &count.excesses)
             .collect();
-        all.sort_by_key(|excess| excess.wrong.id);
+        all.sort_by_key(|excess| excess.message.id);
         for excess in all {
             if context
                 .first_indeterminate
-                .is_none_or(|id| id > excess.wrong.id)
+                .is_none_or(|id| id > excess.message.id)
             {
-                self.report(excess, context, tally);
+                self.report(excess, context, status);
             } else {
-                let doubt = "The limit appears to be exceeded, but an indeterminate request may \
+                let reason = "The limit appears to be exceeded, but an indeterminate request may \
                              have freed capacity.";
-                tally.doubt = Some(doubt.to_owned());
+                status.unknown_reason = Some(reason.to_owned());
             }
         }
     }
 }
 
-/// Every message between nodes fits a pattern.
-pub(super) struct Allowed;
+/// Checks that every message between nodes matches one of the allowed patterns.
+pub(super) struct Allowlist;
 
-impl Property for Allowed {
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
+impl Property for Allowlist {
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
         let sent = &message.sent;
         if !context.is_node(sent.src) {
             return;
         }
-        tally.tested += 1;
-        let mut fits = !context.is_node(sent.dest);
-        tally
+        status.checked_count += 1;
+        let mut is_allowed = !context.is_node(sent.dest);
+        status
             .rule
-            .facts(&tally.rule.others, message, |_, _| fits = true);
-        if !fits {
-            tally.broken(context, sent.src, [sent], |_| {
+            .for_each_match(&status.rule.related, message, |_, _| is_allowed = true);
+        if !is_allowed {
+            status.record_violation(context, sent.src, [sent], |_| {
                 format!("sent {}", message.text)
             });
         }

@@ -1,56 +1,59 @@
-//! What all rules know of a run: participants, causality, pauses and faults.
+//! Run state that all rules share: participants, causality, pauses and faults.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 
-use super::happened_before::{Clock, Clocks};
-use super::message::{Participant, Sent};
+use super::happened_before::{VectorClock, VectorClocks};
+use super::message::{MessageMeta, ParticipantId};
 use crate::event::NodeEventKind;
 
-/// Time after which a running node has certainly read what was delivered to it.
-const READ_NS: u64 = 50_000_000;
+/// The time after which a running node is assumed to have read a delivered message.
+const MAX_READ_DELAY_NS: u64 = 50_000_000;
 
-/// See the module.
+/// The state of the run that rules are checked against.
 #[derive(Default)]
-pub(super) struct Context {
+pub(super) struct RuleContext {
     pub(super) now_ns: u64,
     pub(super) names: Vec<Arc<str>>,
-    numbers: FxHashMap<Arc<str>, Participant>,
-    nodes: Vec<Node>,
-    /// What a participant can have heard of, by the messages that were delivered. It excuses.
-    pub(super) delivered: Clocks,
-    /// What a node must have heard of, by the messages that it has certainly read. It accuses.
-    pub(super) read: Clocks,
-    /// The first request of a client whose outcome is unknown.
+    ids: FxHashMap<Arc<str>, ParticipantId>,
+    nodes: Vec<NodeState>,
+    /// Vector clocks over delivered messages: everything that a participant may know. Used to
+    /// justify a message.
+    pub(super) delivered_clocks: VectorClocks,
+    /// Vector clocks over messages that were definitely read: everything that a node must know.
+    /// Used to prove a violation.
+    pub(super) read_clocks: VectorClocks,
+    /// The message ID of the first client request with an indeterminate outcome.
     pub(super) first_indeterminate: Option<u64>,
     active_faults: usize,
-    healed_ns: Option<u64>,
+    last_fault_change_ns: Option<u64>,
 }
 
 #[derive(Default)]
-struct Node {
-    /// Beginning and end of its last pause; it has no end while it lasts.
+struct NodeState {
+    /// The start and end of the node's last pause. The end is `u64::MAX` while it is paused.
     pause_ns: Option<(u64, u64)>,
-    unread: VecDeque<(Sent, Option<Clock>)>,
+    unread: VecDeque<(MessageMeta, Option<VectorClock>)>,
 }
 
-impl Context {
+impl RuleContext {
     pub(super) fn new(nodes: &[String]) -> Self {
         let mut context = Self::default();
         for node in nodes {
-            context.number(&node.as_str().into());
-            context.nodes.push(Node::default());
+            context.intern(&node.as_str().into());
+            context.nodes.push(NodeState::default());
         }
         context
     }
 
-    pub(super) fn number(&mut self, name: &Arc<str>) -> Participant {
-        if let Some(number) = self.numbers.get(name) {
+    /// Returns the ID of the participant called `name`, assigning one if necessary.
+    pub(super) fn intern(&mut self, name: &Arc<str>) -> ParticipantId {
+        if let Some(number) = self.ids.get(name) {
             return *number;
         }
-        self.numbers.insert(Arc::clone(name), self.names.len());
+        self.ids.insert(Arc::clone(name), self.names.len());
         self.names.push(Arc::clone(name));
         self.names.len() - 1
     }
@@ -59,44 +62,47 @@ impl Context {
         self.nodes.len()
     }
 
-    pub(super) fn is_node(&self, participant: Participant) -> bool {
+    /// Returns whether `participant` is one of the nodes under test.
+    pub(super) fn is_node(&self, participant: ParticipantId) -> bool {
         participant < self.nodes.len()
     }
 
-    /// The time at which a node's last `span_ns` began. If it was paused in them, they end with the
-    /// beginning of the pause: it reads what arrived meanwhile only afterwards.
-    pub(super) fn ago_ns(&self, node: Participant, span_ns: u64) -> u64 {
-        let ago_ns = self.now_ns.saturating_sub(span_ns);
+    /// Returns the start of a window of `span_ns` that ends now. If the node was paused during the
+    /// window, the window ends at the start of the pause instead, because a paused node reads no
+    /// messages.
+    pub(super) fn window_start_ns(&self, node: ParticipantId, span_ns: u64) -> u64 {
+        let start_ns = self.now_ns.saturating_sub(span_ns);
         match self.nodes[node].pause_ns {
-            Some((begin_ns, end_ns)) if end_ns >= ago_ns => begin_ns.saturating_sub(span_ns),
-            _ => ago_ns,
+            Some((begin_ns, end_ns)) if end_ns >= start_ns => begin_ns.saturating_sub(span_ns),
+            _ => start_ns,
         }
     }
 
-    /// A node has certainly read what was delivered before this time.
-    pub(super) fn read_until_ns(&self, node: Participant) -> u64 {
-        self.ago_ns(node, READ_NS)
+    /// Returns the time before which `node` has definitely read all delivered messages.
+    pub(super) fn read_horizon_ns(&self, node: ParticipantId) -> u64 {
+        self.window_start_ns(node, MAX_READ_DELAY_NS)
     }
 
-    /// A message waits until its receiver has certainly read it.
-    pub(super) fn queue(&mut self, delivered: Sent, clock: Option<Clock>) {
-        self.catch_up(delivered.dest);
+    /// Queues a delivered message until its receiver has definitely read it.
+    pub(super) fn enqueue_unread(&mut self, delivered: MessageMeta, clock: Option<VectorClock>) {
+        self.merge_read_messages(delivered.dest);
         self.nodes[delivered.dest]
             .unread
             .push_back((delivered, clock));
     }
 
-    /// Merges the clocks of all that a node has read by now.
-    pub(super) fn catch_up(&mut self, node: Participant) {
-        let until_ns = self.read_until_ns(node);
+    /// Merges the clocks of all messages that `node` has definitely read by now.
+    pub(super) fn merge_read_messages(&mut self, node: ParticipantId) {
+        let until_ns = self.read_horizon_ns(node);
         let unread = &mut self.nodes[node].unread;
         while let Some((sent, clock)) = unread.pop_front_if(|(sent, _)| sent.time_ns < until_ns) {
-            self.read.receive(&sent, clock.as_ref());
+            self.read_clocks.receive(&sent, clock.as_ref());
         }
     }
 
-    pub(super) fn on_node(&mut self, node: Participant, kind: &NodeEventKind) {
-        let Some(Node { pause_ns, unread }) = self.nodes.get_mut(node) else {
+    /// Updates a node's state when it is paused, resumed or killed.
+    pub(super) fn on_node_event(&mut self, node: ParticipantId, kind: &NodeEventKind) {
+        let Some(NodeState { pause_ns, unread }) = self.nodes.get_mut(node) else {
             return;
         };
         match kind {
@@ -109,15 +115,19 @@ impl Context {
         }
     }
 
-    pub(super) fn on_fault(&mut self, begins: bool) {
-        self.active_faults = self
-            .active_faults
-            .saturating_add_signed(if begins { 1 } else { -1 });
-        self.healed_ns = Some(self.now_ns);
+    /// Records the start or end of a fault.
+    pub(super) fn on_fault(&mut self, is_start: bool) {
+        self.active_faults =
+            self.active_faults
+                .saturating_add_signed(if is_start { 1 } else { -1 });
+        self.last_fault_change_ns = Some(self.now_ns);
     }
 
-    /// Whether no fault was active from this time on.
-    pub(super) fn is_calm_since(&self, time_ns: u64) -> bool {
-        self.active_faults == 0 && self.healed_ns.is_none_or(|healed_ns| healed_ns < time_ns)
+    /// Returns whether no fault has been active since `time_ns`.
+    pub(super) fn is_fault_free_since(&self, time_ns: u64) -> bool {
+        self.active_faults == 0
+            && self
+                .last_fault_change_ns
+                .is_none_or(|healed_ns| healed_ns < time_ns)
     }
 }

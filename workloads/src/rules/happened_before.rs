@@ -1,28 +1,28 @@
-//! Happened-before (Lamport, *Time, clocks, and the ordering of events in a distributed system*,
-//! 1978), also called happens-before, by vector clocks whose times are the numbers of messages.
+//! The happened-before relation (Lamport, *Time, Clocks, and the Ordering of Events in a
+//! Distributed System*, 1978), tracked with vector clocks that use message IDs as timestamps.
 
 use std::sync::Arc;
 
-use super::message::{Participant, Sent};
+use super::message::{MessageMeta, ParticipantId};
 
-/// By participant: all its messages with smaller numbers happened before. Messages share the clock
-/// of their sender until that changes.
-pub(super) type Clock = Arc<Vec<u64>>;
+/// A vector clock, indexed by participant. All of a participant's messages with a lower ID than its
+/// entry happened before. Messages share their sender's clock until it changes (copy on write).
+pub(super) type VectorClock = Arc<Vec<u64>>;
 
 /// The vector clocks of all participants.
 #[derive(Debug, Default)]
-pub(super) struct Clocks(Vec<Clock>);
+pub(super) struct VectorClocks(Vec<VectorClock>);
 
-impl Clocks {
-    /// The clock that a message carries.
-    pub(super) fn of(&self, sender: Participant) -> Option<Clock> {
+impl VectorClocks {
+    /// Returns the current clock of `sender`, to attach to an outgoing message.
+    pub(super) fn get(&self, sender: ParticipantId) -> Option<VectorClock> {
         self.0.get(sender).cloned()
     }
 
-    /// A message is received. Takes time in proportion to the number of participants.
-    pub(super) fn receive(&mut self, sent: &Sent, carried: Option<&Clock>) {
+    /// Merges a message and its clock into the receiver's clock, in O(participants).
+    pub(super) fn receive(&mut self, sent: &MessageMeta, carried: Option<&VectorClock>) {
         if self.0.len() <= sent.dest {
-            self.0.resize_with(sent.dest + 1, Clock::default);
+            self.0.resize_with(sent.dest + 1, VectorClock::default);
         }
         let carried = carried.map_or(&[][..], |clock| clock);
         let clock = Arc::make_mut(&mut self.0[sent.dest]);
@@ -33,8 +33,8 @@ impl Clocks {
         clock[sent.src] = clock[sent.src].max(sent.id + 1);
     }
 
-    /// Whether the sending of a message happened before the present of a participant.
-    pub(super) fn precedes(&self, sent: &Sent, participant: Participant) -> bool {
+    /// Returns whether the sending of a message happened before the current state of `participant`.
+    pub(super) fn precedes(&self, sent: &MessageMeta, participant: ParticipantId) -> bool {
         let time = self
             .0
             .get(participant)

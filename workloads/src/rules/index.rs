@@ -1,99 +1,110 @@
-//! Which rules are about a type of message, and which of its fields they need.
+//! An index from message types to the rules that apply to them and the fields that those rules
+//! need.
 
 use std::collections::BTreeSet;
 
 use rustc_hash::FxHashMap;
 
 use super::message::RawFields;
-use super::rule::{ENVELOPE, MessagePattern, Rule, Verb};
-use crate::pattern::{Name, Pattern};
+use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Rule, RuleCondition};
+use crate::pattern::{Pattern, VarName};
 
-/// See the module.
-pub(super) struct Index {
-    by_type: FxHashMap<Name, Interest>,
-    /// For types that no pattern names.
-    otherwise: Interest,
-    /// The fields of each pattern of a request.
-    requests: Vec<Vec<Name>>,
-    /// Which vector clocks are kept: see [`Context`](super::context::Context).
+/// Maps each message type to the rules that apply to it.
+pub(super) struct RuleIndex {
+    by_type: FxHashMap<VarName, Interest>,
+    /// The entry for types that no pattern mentions.
+    fallback: Interest,
+    /// The field names in each `in_reply_to` request pattern.
+    requests: Vec<Vec<VarName>>,
+    /// Whether each set of vector clocks in [`RuleContext`](super::context::RuleContext) must be
+    /// maintained.
     pub(super) needs_delivered: bool,
     pub(super) needs_read: bool,
 }
 
-/// The rules about a type, by number, and what they look at.
+/// The indices of the rules that apply to a message type, and the fields that they need.
 #[derive(Default)]
 pub(super) struct Interest {
     pub(super) on_send: Vec<usize>,
     pub(super) on_deliver: Vec<usize>,
-    pub(super) fields: Vec<Name>,
-    pub(super) request: Vec<Name>,
-    pub(super) envelope: Vec<Name>,
+    pub(super) fields: Vec<VarName>,
+    pub(super) request: Vec<VarName>,
+    pub(super) envelope: Vec<VarName>,
 }
 
-fn names(fields: &[(Name, Pattern)]) -> impl Iterator<Item = Name> {
+fn field_names(fields: &[(VarName, Pattern)]) -> impl Iterator<Item = VarName> {
     fields.iter().map(|(name, _)| *name)
 }
 
-impl Index {
-    pub(super) fn of(rules: &[&Rule]) -> Self {
+impl RuleIndex {
+    pub(super) fn new(rules: &[&Rule]) -> Self {
         let patterns = || rules.iter().flat_map(|rule| rule.patterns());
         let kinds = patterns().filter_map(|pattern| pattern.kind);
         let requests = patterns().filter(|pattern| !pattern.request.is_empty());
-        let in_body = |name: &Name| !["src", "dest"].contains(name);
+        let in_body = |name: &VarName| !["src", "dest"].contains(name);
         let compares_nodes = |rule: &&Rule| {
             let is_local = rule.per.contains(&"src") || rule.per.contains(&"message");
-            matches!(rule.verb, Verb::Rises { .. }) && !is_local
+            matches!(rule.condition, RuleCondition::Monotonic { .. }) && !is_local
         };
         Self {
             by_type: kinds
-                .map(|kind| (kind, Interest::of(rules, kind)))
+                .map(|kind| (kind, Interest::new(rules, kind)))
                 .collect(),
-            otherwise: Interest::of(rules, ""),
+            fallback: Interest::new(rules, ""),
             requests: requests
-                .map(|one| names(&one.request).filter(in_body).collect())
+                .map(|one| field_names(&one.request).filter(in_body).collect())
                 .collect(),
-            needs_delivered: rules.iter().any(|rule| matches!(rule.verb, Verb::Needs(_))),
+            needs_delivered: rules
+                .iter()
+                .any(|rule| matches!(rule.condition, RuleCondition::Needs(_))),
             needs_read: rules.iter().any(compares_nodes),
         }
     }
 
+    /// Returns the rules and fields for messages of type `kind`.
     pub(super) fn interest(&self, kind: &str) -> &Interest {
-        self.by_type.get(kind).unwrap_or(&self.otherwise)
+        self.by_type.get(kind).unwrap_or(&self.fallback)
     }
 
-    /// Whether a pattern names a type.
-    pub(super) fn names(&self, kind: &str) -> bool {
+    /// Returns whether any pattern mentions the type `kind`.
+    pub(super) fn contains_type(&self, kind: &str) -> bool {
         self.by_type.contains_key(kind)
     }
 
-    /// Whether a message has all fields that some pattern of a request names.
+    /// Returns whether a message has all the fields of some request pattern.
     pub(super) fn may_be_request(&self, raw: &RawFields<'_>) -> bool {
-        let has_all = |names: &Vec<Name>| names.iter().all(|name| raw.get(name).is_some());
+        let has_all = |names: &Vec<VarName>| names.iter().all(|name| raw.get(name).is_some());
         self.requests.iter().any(has_all)
     }
 }
 
 impl Interest {
-    fn of(rules: &[&Rule], kind: &str) -> Self {
+    fn new(rules: &[&Rule], kind: &str) -> Self {
         let mut interest = Self::default();
         let [mut fields, mut request, mut envelope] = [const { BTreeSet::new() }; 3];
-        let any = |patterns: &[MessagePattern]| patterns.iter().any(|one| one.concerns(kind));
-        for (number, rule) in rules.iter().enumerate() {
-            if !any(&rule.when) && !any(&rule.others) && rule.verb != Verb::Allowed {
+        let any = |patterns: &[MessagePattern]| patterns.iter().any(|one| one.matches_type(kind));
+        for (rule_index, rule) in rules.iter().enumerate() {
+            if !any(&rule.when) && !any(&rule.related) && rule.condition != RuleCondition::Allowed {
                 continue;
             }
-            let awaits = match rule.verb {
-                Verb::Lamport(_) | Verb::LeadsTo => any(&rule.when),
-                Verb::NeverAfter => any(&rule.others),
-                Verb::Needs(_) => rule.within_ns.is_some() && any(&rule.others),
+            let needs_delivery = match rule.condition {
+                RuleCondition::Lamport(_) | RuleCondition::LeadsTo => any(&rule.when),
+                RuleCondition::NeverAfter => any(&rule.related),
+                RuleCondition::Needs(_) => rule.within_ns.is_some() && any(&rule.related),
                 _ => false,
             };
-            interest.on_send.push(number);
-            interest.on_deliver.extend(awaits.then_some(number));
-            envelope.extend(ENVELOPE.into_iter().filter(|name| rule.uses(name)));
-            for pattern in rule.patterns().filter(|pattern| pattern.concerns(kind)) {
-                fields.extend(names(&pattern.fields));
-                request.extend(names(&pattern.request));
+            interest.on_send.push(rule_index);
+            interest
+                .on_deliver
+                .extend(needs_delivery.then_some(rule_index));
+            envelope.extend(
+                ENVELOPE_VARIABLES
+                    .into_iter()
+                    .filter(|name| rule.uses_variable(name)),
+            );
+            for pattern in rule.patterns().filter(|pattern| pattern.matches_type(kind)) {
+                fields.extend(field_names(&pattern.fields));
+                request.extend(field_names(&pattern.request));
             }
         }
         [interest.fields, interest.request, interest.envelope] =

@@ -1,4 +1,4 @@
-//! Messages as rules see them: only the fields that some pattern names are built.
+//! Messages as seen by rules. Only the fields that some pattern mentions are parsed.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -10,38 +10,39 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use crate::pattern::Name;
+use crate::pattern::VarName;
 
-/// A node or a client, by number. Nodes come first.
-pub(super) type Participant = usize;
+/// The index of a node or client. Nodes come first.
+pub(super) type ParticipantId = usize;
 
-/// What is remembered of a message, for evidence and for happened-before.
+/// The metadata of a message, kept for witnesses and happened-before queries.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Sent {
+pub(super) struct MessageMeta {
     pub(super) id: u64,
     pub(super) time_ns: u64,
-    pub(super) src: Participant,
-    pub(super) dest: Participant,
-    /// The number of the request that it answers, as far as that is known.
+    pub(super) src: ParticipantId,
+    pub(super) dest: ParticipantId,
+    /// The ID of the request that this message responds to, if known.
     pub(super) request: Option<u64>,
 }
 
-/// A message while it is judged.
+/// A message that is being checked, with the fields that rules need.
 pub(super) struct Message<'a> {
-    pub(super) sent: Sent,
+    pub(super) sent: MessageMeta,
     pub(super) kind: &'a str,
     pub(super) text: &'a str,
     pub(super) fields: Fields,
     pub(super) request: Option<Fields>,
-    /// The variables that every message has, as far as rules use them.
+    /// The envelope variables, such as `src` and `dest`, that some rule uses.
     pub(super) envelope: Fields,
 }
 
-/// Some fields of a message.
+/// A parsed subset of the fields of a message.
 #[derive(Debug, Default)]
-pub(super) struct Fields(pub(super) Vec<(Name, Value)>);
+pub(super) struct Fields(pub(super) Vec<(VarName, Value)>);
 
 impl Fields {
+    /// Returns the value of the field called `name`.
     pub(super) fn get(&self, name: &str) -> Option<&Value> {
         Some(&self.0.iter().find(|(other, _)| *other == name)?.1)
     }
@@ -49,41 +50,44 @@ impl Fields {
 
 /// A string that is borrowed when nothing in it is escaped.
 #[derive(Deserialize)]
-struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+struct CowStr<'a>(#[serde(borrow)] Cow<'a, str>);
 
-/// The fields of a body, not yet parsed.
+/// The top-level fields of a message body, with their values as unparsed JSON.
 #[derive(Default)]
-pub(crate) struct RawFields<'a>(Vec<(Text<'a>, &'a RawValue)>);
+pub(crate) struct RawFields<'a>(Vec<(CowStr<'a>, &'a RawValue)>);
 
 impl<'a> RawFields<'a> {
-    /// A body that is no object has none.
-    pub(crate) fn of(body: &'a RawValue) -> Self {
+    /// Splits a body into its fields. A body that is not an object has no fields.
+    pub(crate) fn from_body(body: &'a RawValue) -> Self {
         let mut json = serde_json::Deserializer::from_str(body.get());
         json.deserialize_map(Self(Vec::with_capacity(8)))
             .unwrap_or_default()
     }
 
+    /// Returns the raw JSON of a field. If the name occurs more than once, the last value wins.
     pub(crate) fn get(&self, name: &str) -> Option<&'a str> {
         Some(self.0.iter().rfind(|(other, _)| other.0 == name)?.1.get())
     }
 
-    /// The `type`; empty if it is no text.
-    pub(crate) fn kind(&self) -> Cow<'a, str> {
-        let kind = serde_json::from_str::<Text<'a>>(self.get("type").unwrap_or("\"\""));
+    /// Returns the `type` field, or an empty string if it is missing or not a string.
+    pub(crate) fn message_type(&self) -> Cow<'a, str> {
+        let kind = serde_json::from_str::<CowStr<'a>>(self.get("type").unwrap_or("\"\""));
         kind.map(|kind| kind.0).unwrap_or_default()
     }
 
-    /// A `msg_id` or an `in_reply_to`. Between nodes they may be anything, which is then hashed.
-    pub(crate) fn id(&self, name: &str) -> Option<u64> {
+    /// Returns an ID field such as `msg_id` or `in_reply_to`. Nodes may use any JSON value as an ID
+    /// among themselves, so other values than unsigned integers are hashed.
+    pub(crate) fn get_id(&self, name: &str) -> Option<u64> {
         let text = self.get(name)?;
-        let spelt_otherwise = || number::whole(&serde_json::from_str(text).ok()?);
-        let id = text.parse().ok().or_else(spelt_otherwise);
+        let parse_as_json = || number::to_u64(&serde_json::from_str(text).ok()?);
+        let id = text.parse().ok().or_else(parse_as_json);
         Some(id.unwrap_or_else(|| FxBuildHasher.hash_one(text)))
     }
 
-    /// Builds these fields. `src` and `dest` are those of the envelope unless the body has them.
-    pub(super) fn parse(&self, names: &[Name], [src, dest]: [&str; 2]) -> Fields {
-        let value = |name: Name| match (self.get(name), name) {
+    /// Parses the fields in `names`. `src` and `dest` come from the envelope unless the body has
+    /// them.
+    pub(super) fn parse(&self, names: &[VarName], [src, dest]: [&str; 2]) -> Fields {
+        let value = |name: VarName| match (self.get(name), name) {
             (Some(text), _) => serde_json::from_str(text).ok(),
             (None, "src") => Some(src.into()),
             (None, "dest") => Some(dest.into()),

@@ -1,13 +1,16 @@
-//! Rules over messages: specification patterns (Dwyer, Avrunin and Corbett, *Patterns in property
-//! specifications for finite-state verification*, 1999) with data, judged by happened-before.
+//! Declarative rules about messages, checked under the happened-before relation.
 //!
-//! What programs say is judged, not what the network does: a message counts when a node sends it,
-//! and what happened before is what the node can have heard of by then.
+//! Rules are specification patterns extended with data. See Dwyer, Avrunin and Corbett, *Patterns
+//! in Property Specifications for Finite-State Verification* (1999).
 //!
-//! - `read`, `rule`: what a file says.
-//! - `monitor`, `index`: reads each message once, and passes it to the rules about its type.
-//! - `message`, `context`, `happened_before`: what a rule is judged by.
-//! - `property`: the state of one rule, by verb in `values`, `bounds`, `precedence` and `response`.
+//! Rules check the behavior of nodes, not of the network. A message counts when a node sends it,
+//! and its causal past is everything that the node could have learned by then.
+//!
+//! - `parse` and `rule` read and represent rules.
+//! - `monitor` and `index` parse each message once and dispatch it to the rules for its type.
+//! - `message`, `context` and `happened_before` provide the inputs to a rule.
+//! - `property` defines the state of a rule. `values`, `bounds`, `precedence` and `response`
+//!   implement the conditions.
 
 mod bounds;
 mod context;
@@ -27,6 +30,6 @@ mod values;
 
 pub(crate) use message::RawFields;
 pub(crate) use monitor::RulesMonitor;
-pub(crate) use read::{WrittenRule, allowed};
-pub(crate) use recent::Recent;
+pub(crate) use read::{RawRule, parse_allowlist_rule};
+pub(crate) use recent::BoundedMap;
 pub(crate) use rule::Rule;

@@ -1,142 +1,147 @@
-//! Judges all rules of a run while messages are sent and delivered.
+//! Checks all rules of a run as messages are sent and delivered.
 //!
-//! A message is scanned once and its type looked up. Only if a rule is about that type, the fields
-//! that patterns name are built, and each such rule looks into its table.
+//! Each message is scanned once to find its type. If any rule applies to that type, the fields that
+//! patterns mention are parsed and passed to each such rule.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker::EventKind;
-use checker::run::{CheckResult, Findings};
+use checker::run::{AnomalyCollector, CheckResult};
 use protocol::RawValue;
 
-use super::bounds::{Allowed, AtMost};
-use super::context::Context;
-use super::happened_before::Clock;
-use super::index::Index;
-use super::message::{Fields, Message, Participant, RawFields, Sent};
+use super::bounds::{Allowlist, AtMost};
+use super::context::RuleContext;
+use super::happened_before::VectorClock;
+use super::index::RuleIndex;
+use super::message::{Fields, Message, MessageMeta, ParticipantId, RawFields};
 use super::precedence::Precedence;
-use super::property::{Groups, Property, Tally};
-use super::recent::Recent;
-use super::response::Response;
-use super::rule::{MessagePattern, Rule, Verb};
-use super::values::{Lamport, One, Rises};
-use crate::event::{Event, MessageEvent, MessageStep, NodeEventKind};
+use super::property::{GroupMap, Property, RuleStatus};
+use super::recent::BoundedMap;
+use super::response::LeadsTo;
+use super::rule::{MessagePattern, Rule, RuleCondition};
+use super::values::{Lamport, Monotonic, SameValue};
+use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::Monitor;
 
-/// Maximum number of message types that are listed where a rule was not tested.
+/// The maximum number of message types to list when a rule was not tested.
 const MAX_TYPES: usize = 20;
 
-/// See the module.
+/// The monitor that checks all message rules of a workload.
 pub(crate) struct RulesMonitor {
-    rules: Vec<(&'static str, Box<dyn Property>, Tally)>,
-    index: Index,
-    context: Context,
-    /// By number. A lost message stays, because a duplicate of it may still arrive.
-    in_flight: Recent<u64, InFlight>,
-    /// By [`Self::link`] and `msg_id`: number and body.
-    requests: Recent<([Participant; 2], u64), (u64, Arc<RawValue>)>,
-    /// The types of what nodes sent.
+    rules: Vec<(&'static str, Box<dyn Property>, RuleStatus)>,
+    index: RuleIndex,
+    context: RuleContext,
+    /// Undelivered messages, by ID. A dropped message is kept, because a duplicate may still
+    /// arrive.
+    in_flight: BoundedMap<u64, InFlight>,
+    /// The message ID and body of delivered requests, by [`Self::link`] and `msg_id`.
+    requests: BoundedMap<([ParticipantId; 2], u64), (u64, Arc<RawValue>)>,
+    /// The message types that nodes have sent.
     types: BTreeSet<String>,
-    is_cut_short: bool,
+    is_interrupted: bool,
 }
 
 struct InFlight {
-    sent: Sent,
-    /// The sender's clocks, by delivered and by read messages.
-    clocks: [Option<Clock>; 2],
-    /// Its `msg_id`, if rules may look at it as a request.
+    sent: MessageMeta,
+    /// The sender's delivered and read clocks at the time of sending.
+    clocks: [Option<VectorClock>; 2],
+    /// The `msg_id`, if a rule may need this message as a request.
     msg_id: Option<u64>,
-    /// Whether a rule is about its delivery.
-    is_awaited: bool,
+    /// Whether any rule needs to see the delivery.
+    needs_delivery: bool,
 }
 
-fn property(verb: Verb) -> Box<dyn Property> {
-    match verb {
-        Verb::One(name) => Box::new(One(name, Groups::default())),
-        Verb::Rises { variable, strictly } => Box::new(Rises {
+fn new_property(condition: RuleCondition) -> Box<dyn Property> {
+    match condition {
+        RuleCondition::SameValue(name) => Box::new(SameValue(name, GroupMap::default())),
+        RuleCondition::Monotonic { variable, strictly } => Box::new(Monotonic {
             variable,
             strictly,
-            last: Groups::default(),
+            last: GroupMap::default(),
         }),
-        Verb::Lamport(name) => Box::new(Lamport(name, Default::default())),
-        Verb::AtMost { most, sum } => Box::new(AtMost {
-            most,
+        RuleCondition::Lamport(name) => Box::new(Lamport(name, Default::default())),
+        RuleCondition::AtMost { limit: most, sum } => Box::new(AtMost {
+            limit: most,
             sum,
-            groups: Groups::default(),
+            groups: GroupMap::default(),
         }),
-        Verb::Needs(quorum) => Box::new(Precedence::new(Some(quorum))),
-        Verb::NeverAfter => Box::new(Precedence::new(None)),
-        Verb::LeadsTo => Box::<Response>::default(),
-        Verb::Allowed => Box::new(Allowed),
+        RuleCondition::Needs(quorum) => Box::new(Precedence::new(Some(quorum))),
+        RuleCondition::NeverAfter => Box::new(Precedence::new(None)),
+        RuleCondition::LeadsTo => Box::<LeadsTo>::default(),
+        RuleCondition::Allowed => Box::new(Allowlist),
     }
 }
 
 impl RulesMonitor {
-    /// The monitor of these rules, each with the name of its check.
+    /// Creates a monitor for `rules`, each paired with the name of its check.
     pub(crate) fn new(rules: &[(&'static str, &'static Rule)], nodes: &[String]) -> Self {
-        let tally = |rule| Tally {
+        let status = |rule| RuleStatus {
             rule,
-            tested: 0,
-            findings: Findings::new(),
-            doubt: None,
+            checked_count: 0,
+            anomalies: AnomalyCollector::new(),
+            unknown_reason: None,
         };
         let states = rules
             .iter()
-            .map(|(name, rule)| (*name, property(rule.verb), tally(*rule)));
+            .map(|(name, rule)| (*name, new_property(rule.condition), status(*rule)));
         Self {
             rules: states.collect(),
-            index: Index::of(&rules.iter().map(|(_, rule)| *rule).collect::<Vec<_>>()),
-            context: Context::new(nodes),
-            in_flight: Recent::default(),
-            requests: Recent::default(),
+            index: RuleIndex::new(&rules.iter().map(|(_, rule)| *rule).collect::<Vec<_>>()),
+            context: RuleContext::new(nodes),
+            in_flight: BoundedMap::default(),
+            requests: BoundedMap::default(),
             types: BTreeSet::new(),
-            is_cut_short: false,
+            is_interrupted: false,
         }
     }
 
-    /// Nodes may number their requests for each peer; a client may be answered by any node.
-    fn link(&self, asker: Participant, asked: Participant) -> [Participant; 2] {
+    /// Returns the scope in which a request's `msg_id` is unique. Nodes may number their requests
+    /// per peer, whereas any node may respond to a client.
+    fn link(&self, requester: ParticipantId, responder: ParticipantId) -> [ParticipantId; 2] {
         [
-            asker,
-            if self.context.is_node(asker) {
-                asked
+            requester,
+            if self.context.is_node(requester) {
+                responder
             } else {
-                asker
+                requester
             },
         ]
     }
 
     fn on_send(&mut self, event: &MessageEvent) {
         let (src, dest) = (
-            self.context.number(&event.src),
-            self.context.number(&event.dest),
+            self.context.intern(&event.src),
+            self.context.intern(&event.dest),
         );
-        let sent = Sent {
+        let sent = MessageMeta {
             id: event.id,
             time_ns: event.time_ns,
             src,
             dest,
             request: None,
         };
-        let raw = RawFields::of(&event.body);
-        let kind = raw.kind();
+        let raw = RawFields::from_body(&event.body);
+        let kind = raw.message_type();
         if self.context.is_node(src) {
-            self.context.catch_up(src);
+            self.context.merge_read_messages(src);
             if !self.types.contains(&*kind)
-                && (self.types.len() < MAX_TYPES || self.index.names(&kind))
+                && (self.types.len() < MAX_TYPES || self.index.contains_type(&kind))
             {
                 self.types.insert(kind.to_string());
             }
         }
-        let is_awaited = self.judge(event, sent, &raw, &kind);
+        let needs_delivery = self.dispatch(event, sent, &raw, &kind);
         let is_request =
-            is_awaited || !self.context.is_node(src) || self.index.may_be_request(&raw);
+            needs_delivery || !self.context.is_node(src) || self.index.may_be_request(&raw);
         let in_flight = InFlight {
             sent,
-            clocks: [self.context.delivered.of(src), self.context.read.of(src)],
-            msg_id: is_request.then(|| raw.id("msg_id")).flatten(),
-            is_awaited,
+            clocks: [
+                self.context.delivered_clocks.get(src),
+                self.context.read_clocks.get(src),
+            ],
+            msg_id: is_request.then(|| raw.get_id("msg_id")).flatten(),
+            needs_delivery,
         };
         self.in_flight.insert(event.id, in_flight);
     }
@@ -146,20 +151,22 @@ impl RulesMonitor {
             mut sent,
             clocks: [delivered, read],
             msg_id,
-            is_awaited,
+            needs_delivery: is_awaited,
         }) = self.in_flight.remove(&event.id)
         else {
             return;
         };
         sent.time_ns = event.time_ns;
         if self.index.needs_delivered {
-            self.context.delivered.receive(&sent, delivered.as_ref());
+            self.context
+                .delivered_clocks
+                .receive(&sent, delivered.as_ref());
         }
         if !self.context.is_node(sent.dest) {
             return;
         }
         if self.index.needs_read {
-            self.context.queue(sent, read);
+            self.context.enqueue_unread(sent, read);
         }
         if let Some(msg_id) = msg_id {
             let key = (self.link(sent.src, sent.dest), msg_id);
@@ -167,16 +174,17 @@ impl RulesMonitor {
                 .insert(key, (sent.id, Arc::clone(&event.body)));
         }
         if is_awaited {
-            let raw = RawFields::of(&event.body);
-            self.judge(event, sent, &raw, &raw.kind());
+            let raw = RawFields::from_body(&event.body);
+            self.dispatch(event, sent, &raw, &raw.message_type());
         }
     }
 
-    /// Passes a step of a message to the rules about it. Returns whether one awaits its delivery.
-    fn judge(
+    /// Passes the send or delivery of a message to the rules for its type. Returns whether any rule
+    /// needs to see the delivery.
+    fn dispatch(
         &mut self,
         event: &MessageEvent,
-        mut sent: Sent,
+        mut sent: MessageMeta,
         raw: &RawFields<'_>,
         kind: &str,
     ) -> bool {
@@ -185,7 +193,7 @@ impl RulesMonitor {
             return false;
         }
         let key = raw
-            .id("in_reply_to")
+            .get_id("in_reply_to")
             .map(|id| (self.link(sent.dest, sent.src), id));
         let request = key.and_then(|key| self.requests.get(&key));
         sent.request = request.map(|(id, _)| *id);
@@ -203,27 +211,28 @@ impl RulesMonitor {
             text: event.body.get(),
             fields: raw.parse(&interest.fields, [src, dest]),
             request: request
-                .map(|(_, body)| RawFields::of(body).parse(&interest.request, [dest, src])),
+                .map(|(_, body)| RawFields::from_body(body).parse(&interest.request, [dest, src])),
             envelope: Fields(envelope.collect()),
         };
-        let is_sent = event.step == MessageStep::Send;
-        for number in if is_sent {
+        let is_sent = event.kind == MessageEventKind::Send;
+        for rule_index in if is_sent {
             &interest.on_send
         } else {
             &interest.on_deliver
         } {
-            let (_, property, tally) = &mut self.rules[*number];
+            let (_, property, status) = &mut self.rules[*rule_index];
             match is_sent {
-                true => property.sent(&message, &self.context, tally),
-                false => property.delivered(&message, &self.context, tally),
+                true => property.on_send(&message, &self.context, status),
+                false => property.on_deliver(&message, &self.context, status),
             }
         }
         !interest.on_deliver.is_empty()
     }
 
-    /// Whether a message that must not come had an occasion: its type came with other fields, or
-    /// the type itself is what must not come.
-    fn could_have_come(&self, pattern: &MessagePattern) -> bool {
+    /// Returns whether nodes had an opportunity to send a forbidden message. If the pattern
+    /// restricts the fields of a type, that type must have been sent. Otherwise, any message other
+    /// than `init_ok` is enough.
+    fn was_exercised(&self, pattern: &MessagePattern) -> bool {
         match pattern.kind {
             Some(kind) if kind != "error" && !pattern.fields.is_empty() => {
                 self.types.contains(kind)
@@ -232,22 +241,27 @@ impl RulesMonitor {
         }
     }
 
-    fn result(&self, name: &str, tally: Tally) -> CheckResult {
-        let Tally {
+    fn to_check_result(&self, name: &str, status: RuleStatus) -> CheckResult {
+        let RuleStatus {
             rule,
-            tested,
-            findings,
-            doubt,
-        } = tally;
-        let is_absence =
-            matches!(rule.verb, Verb::AtMost { most: 0, sum: None }) && rule.others.is_empty();
+            checked_count: tested,
+            anomalies: findings,
+            unknown_reason: doubt,
+        } = status;
+        let is_absence = matches!(
+            rule.condition,
+            RuleCondition::AtMost {
+                limit: 0,
+                sum: None
+            }
+        ) && rule.related.is_empty();
         let is_tested =
-            tested > 0 || is_absence && rule.when.iter().any(|when| self.could_have_come(when));
+            tested > 0 || is_absence && rule.when.iter().any(|when| self.was_exercised(when));
         let not_tested = || {
             let types: Vec<&str> = self.types.iter().map(String::as_str).collect();
-            let wanted = match rule.verb {
-                Verb::LeadsTo => rule.messages().join(" and then "),
-                _ => rule.messages()[..rule.when.len().max(1)].join(" or "),
+            let wanted = match rule.condition {
+                RuleCondition::LeadsTo => rule.format_patterns().join(" and then "),
+                _ => rule.format_patterns()[..rule.when.len().max(1)].join(" or "),
             };
             format!(
                 "Not tested: no node sent {wanted}. Message types seen: {}.",
@@ -255,10 +269,10 @@ impl RulesMonitor {
             )
         };
         let result = match doubt.or_else(|| (!is_tested).then(not_tested)) {
-            Some(doubt) if findings.is_empty() => CheckResult::unknown(name, doubt),
+            Some(reason) if findings.is_empty() => CheckResult::unknown(name, reason),
             _ => findings.into_result(name, &format!("{}.", rule.title)),
         };
-        result.with_figure("messages", tested)
+        result.with_stat("messages", tested)
     }
 }
 
@@ -271,18 +285,20 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor {
         self.context.now_ns = event.time_ns();
         match event {
             _ if self.rules.is_empty() => {}
-            Event::Message(message) if message.step == MessageStep::Send => self.on_send(message),
-            Event::Message(message) if message.step == MessageStep::Deliver => {
+            Event::Message(message) if message.kind == MessageEventKind::Send => {
+                self.on_send(message)
+            }
+            Event::Message(message) if message.kind == MessageEventKind::Deliver => {
                 self.on_deliver(message);
             }
-            Event::Fault(fault) => self.context.on_fault(fault.begins),
+            Event::Fault(fault) => self.context.on_fault(fault.is_start),
             Event::Node(event) => {
-                let node = self.context.number(&event.node);
-                self.context.on_node(node, &event.kind);
+                let node = self.context.intern(&event.node);
+                self.context.on_node_event(node, &event.kind);
                 if let NodeEventKind::Killed = event.kind {
                     self.rules
                         .iter_mut()
-                        .for_each(|(_, property, _)| property.killed(node));
+                        .for_each(|(_, property, _)| property.on_kill(node));
                 }
             }
             Event::Complete(op) if op.completion.kind == EventKind::Info => {
@@ -293,30 +309,30 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor {
         }
     }
 
-    fn interrupted(&mut self) {
-        self.is_cut_short = true;
+    fn on_interrupt(&mut self) {
+        self.is_interrupted = true;
     }
 
     fn is_violated(&self) -> bool {
         self.rules
             .iter()
-            .any(|(.., tally)| !tally.findings.is_empty())
+            .any(|(.., status)| !status.anomalies.is_empty())
     }
 
     fn has_converged(&self) -> bool {
         !self
             .rules
             .iter()
-            .any(|(_, property, _)| property.is_waiting())
+            .any(|(_, property, _)| property.has_pending())
     }
 
     fn finish(&mut self) -> Vec<CheckResult> {
         let rules = std::mem::take(&mut self.rules).into_iter();
-        let results = rules.map(|(name, mut property, mut tally)| {
-            if !self.is_cut_short {
-                property.finish(&self.context, &mut tally);
+        let results = rules.map(|(name, mut property, mut status)| {
+            if !self.is_interrupted {
+                property.finish(&self.context, &mut status);
             }
-            self.result(name, tally)
+            self.to_check_result(name, status)
         });
         results.collect()
     }

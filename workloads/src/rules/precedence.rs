@@ -1,26 +1,28 @@
-//! Precedence (`needs`) and absence (`never_after`): what happened before a message.
+//! Precedence (`needs`) and absence (`never_after`): conditions on the causal past of a message.
 //!
-//! A group remembers the first messages of each link, or with `within_s` those of that time.
+//! Each group keeps the first messages on each link or, with `within_s`, all messages in the time
+//! window.
 
 use std::collections::VecDeque;
 
-use super::context::Context;
-use super::message::{Message, Participant, Sent};
-use super::property::{Groups, Property, Tally};
+use super::context::RuleContext;
+use super::message::{Message, MessageMeta, ParticipantId};
+use super::property::{GroupMap, Property, RuleStatus};
 use super::rule::{Quorum, Rule};
 use crate::pattern::Bindings;
 
-/// Maximum number of messages that are shown where there were too few.
-const SHOWN: usize = 5;
+/// The maximum number of earlier messages to show when a quorum is not met.
+const MAX_WITNESS_MESSAGES: usize = 5;
 
-/// See the module.
+/// Checks a `needs` or `never_after` rule.
 #[derive(Default)]
 pub(super) struct Precedence {
-    /// How much is needed; none if nothing may have happened before.
+    /// The quorum for `needs`, or `None` for `never_after`.
     quorum: Option<Quorum>,
-    earlier: Groups<VecDeque<Sent>>,
-    /// What was found for the present message, and the nodes or messages that count.
-    found: Vec<Sent>,
+    earlier: GroupMap<VecDeque<MessageMeta>>,
+    /// Scratch buffers for the current message: its matching predecessors, and the distinct nodes
+    /// or messages that count toward the quorum.
+    found: Vec<MessageMeta>,
     counted: Vec<u64>,
 }
 
@@ -32,25 +34,34 @@ impl Precedence {
         }
     }
 
-    fn remember(&mut self, rule: &Rule, message: &Message<'_>, sent: Sent, context: &Context) {
-        let enough = match self.quorum {
-            Some(Quorum::Times(times)) => times,
+    fn record(
+        &mut self,
+        rule: &Rule,
+        message: &Message<'_>,
+        sent: MessageMeta,
+        context: &RuleContext,
+    ) {
+        let required = match self.quorum {
+            Some(Quorum::Messages(times)) => times,
             _ => 1,
         };
-        rule.facts(&rule.others, message, |number, facts| {
-            let group = self.earlier.of(number, &rule.others[number].shared, facts);
+        rule.for_each_match(&rule.related, message, |index, bindings| {
+            let group = self
+                .earlier
+                .get_or_insert(index, &rule.related[index].shared, bindings);
             if let Some(within_ns) = rule.within_ns {
-                let begins = (0..context.node_count()).map(|node| context.ago_ns(node, within_ns));
+                let begins =
+                    (0..context.node_count()).map(|node| context.window_start_ns(node, within_ns));
                 let begin_ns = begins.min().unwrap_or(0);
                 while group.pop_front_if(|old| old.time_ns < begin_ns).is_some() {}
             } else {
                 let mut on_link = group
                     .iter()
                     .filter(|old| (old.src, old.dest) == (sent.src, sent.dest));
-                let is_again = group
+                let is_duplicate = group
                     .back()
                     .is_some_and(|last| (last.id, last.dest) == (sent.id, sent.dest));
-                if is_again || on_link.nth(enough - 1).is_some() {
+                if is_duplicate || on_link.nth(required - 1).is_some() {
                     return;
                 }
             }
@@ -58,36 +69,42 @@ impl Precedence {
         });
     }
 
-    fn needs(
+    fn check_needs(
         &mut self,
         quorum: Quorum,
-        sent: &Sent,
-        facts: &Bindings<'_>,
-        context: &Context,
-        tally: &mut Tally,
+        sent: &MessageMeta,
+        bindings: &Bindings<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus,
     ) {
         let (wanted, by_nodes) = match quorum {
-            Quorum::Times(times) => (times, false),
+            Quorum::Messages(times) => (times, false),
             Quorum::Nodes(nodes) => (nodes, true),
             Quorum::Majority => (context.node_count() / 2 + 1, true),
             Quorum::All => (context.node_count(), true),
         };
-        // A node is a quorum of one by itself.
+        // In a single-node cluster, the node is a quorum on its own.
         if by_nodes && wanted == 1 && quorum != Quorum::Nodes(1) {
             return;
         }
-        let begin_ns = tally
+        let begin_ns = status
             .rule
             .within_ns
-            .map_or(0, |ns| context.ago_ns(sent.src, ns));
+            .map_or(0, |ns| context.window_start_ns(sent.src, ns));
         self.found.clear();
         self.counted.clear();
-        for (number, other) in tally.rule.others.iter().enumerate() {
-            let group = self.earlier.of(number, &other.shared, facts).iter().rev();
+        for (index, other) in status.rule.related.iter().enumerate() {
+            let group = self
+                .earlier
+                .get_or_insert(index, &other.shared, bindings)
+                .iter()
+                .rev();
             let recent = group.take_while(|earlier| earlier.time_ns >= begin_ns);
-            for earlier in recent.filter(|earlier| context.delivered.precedes(earlier, sent.src)) {
+            for earlier in
+                recent.filter(|earlier| context.delivered_clocks.precedes(earlier, sent.src))
+            {
                 self.found.push(*earlier);
-                // The node that collects the answers counts as well.
+                // The node that collects the responses also counts toward the quorum.
                 let node = |end| context.is_node(end).then_some(end as u64);
                 let counts = match by_nodes {
                     true => [node(earlier.src), node(earlier.dest)],
@@ -103,12 +120,15 @@ impl Precedence {
                 }
             }
         }
-        tally.broken(
+        status.record_violation(
             context,
             sent.src,
-            self.found.iter().take(SHOWN).chain([sent]),
+            self.found.iter().take(MAX_WITNESS_MESSAGES).chain([sent]),
             |rule| {
-                let (needed, count) = (rule.others_for(facts) + &lately(rule), self.counted.len());
+                let (needed, count) = (
+                    rule.format_related(bindings) + &describe_window(rule),
+                    self.counted.len(),
+                );
                 match (count, by_nodes) {
                     (0, _) => format!("had not observed {needed}"),
                     (_, true) => {
@@ -122,51 +142,51 @@ impl Precedence {
         );
     }
 
-    /// Only what a node itself has said or read accuses it: a chain of other messages need not have
-    /// told it anything.
-    fn never_after(
+    /// Checks a `never_after` rule. Only messages that the node itself sent or read count, because
+    /// an indirect causal chain may not have carried the information.
+    fn check_never_after(
         &mut self,
-        sent: &Sent,
-        facts: &Bindings<'_>,
-        context: &Context,
-        tally: &mut Tally,
+        sent: &MessageMeta,
+        bindings: &Bindings<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus,
     ) {
-        let begin_ns = tally
+        let begin_ns = status
             .rule
             .within_ns
             .map_or(0, |ns| sent.time_ns.saturating_sub(ns));
-        let read_ns = context.read_until_ns(sent.src);
-        let is_known = |earlier: &&Sent| {
+        let read_ns = context.read_horizon_ns(sent.src);
+        let is_known = |earlier: &&MessageMeta| {
             let was_read = earlier.time_ns < read_ns || sent.request == Some(earlier.id);
             earlier.time_ns >= begin_ns
                 && earlier.dest == sent.src
                 && (was_read || earlier.src == sent.src)
         };
-        let known = tally
+        let known = status
             .rule
-            .others
+            .related
             .iter()
             .enumerate()
             .find_map(|(number, other)| {
                 self.earlier
-                    .of(number, &other.shared, facts)
+                    .get_or_insert(number, &other.shared, bindings)
                     .iter()
                     .find(is_known)
                     .copied()
             });
         if let Some(earlier) = known {
-            tally.broken(context, sent.src, [&earlier, sent], |rule| {
+            status.record_violation(context, sent.src, [&earlier, sent], |rule| {
                 format!(
                     "had already observed {}{}",
-                    rule.others_for(facts),
-                    lately(rule)
+                    rule.format_related(bindings),
+                    describe_window(rule)
                 )
             });
         }
     }
 }
 
-fn lately(rule: &Rule) -> String {
+fn describe_window(rule: &Rule) -> String {
     let text = rule
         .within_ns
         .map(|ns| format!(" in the last {} s", ns as f64 / 1e9));
@@ -174,27 +194,32 @@ fn lately(rule: &Rule) -> String {
 }
 
 impl Property for Precedence {
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
-        tally.when(message, context, |tally, facts| match self.quorum {
-            Some(quorum) => self.needs(quorum, &message.sent, facts, context, tally),
-            None => self.never_after(&message.sent, facts, context, tally),
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+        status.for_each_trigger(message, context, |status, bindings| match self.quorum {
+            Some(quorum) => self.check_needs(quorum, &message.sent, bindings, context, status),
+            None => self.check_never_after(&message.sent, bindings, context, status),
         });
         let mut sent = message.sent;
         if self.quorum.is_none() {
-            // Until it is delivered, only its sender knows it.
+            // Only the sender knows about the message until it is delivered.
             sent.dest = sent.src;
         }
-        self.remember(tally.rule, message, sent, context);
+        self.record(status.rule, message, sent, context);
     }
 
-    fn delivered(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
-        self.remember(tally.rule, message, message.sent, context);
+    fn on_deliver(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus,
+    ) {
+        self.record(status.rule, message, message.sent, context);
     }
 
-    fn killed(&mut self, node: Participant) {
+    fn on_kill(&mut self, node: ParticipantId) {
         for group in self
             .earlier
-            .all
+            .values
             .iter_mut()
             .filter(|_| self.quorum.is_none())
         {

@@ -1,79 +1,82 @@
-//! The state of one rule during a run, and what it has found.
+//! The state of one rule during a run, and the violations found so far.
 
-use checker::run::{Anomaly, Findings};
-use checker::{canonical, integer};
+use checker::run::{Anomaly, AnomalyCollector};
+use checker::{canonical_json, json_integer};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
-use super::context::Context;
-use super::message::{Message, Participant, Sent};
+use super::context::RuleContext;
+use super::message::{Message, MessageMeta, ParticipantId};
 use super::rule::Rule;
-use crate::pattern::{Bindings, Name};
+use crate::pattern::{Bindings, VarName};
 
-/// Maximum number of characters of a finding: values can be as long as messages.
+/// The maximum number of characters in a violation's description. Values can be as long as whole
+/// messages.
 const MAX_CHARS: usize = 400;
 
-/// A fold over the messages that a rule is about.
+/// The state machine that checks one rule against the messages that it applies to.
 pub(super) trait Property: Send {
-    /// A node or a client sends a message.
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally);
+    /// Handles a message that a node or client sends.
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus);
 
-    /// A message reaches a node for the first time.
-    fn delivered(&mut self, _: &Message<'_>, _: &Context, _: &mut Tally) {}
+    /// Handles the first delivery of a message to a node.
+    fn on_deliver(&mut self, _: &Message<'_>, _: &RuleContext, _: &mut RuleStatus) {}
 
-    /// A node is killed, with all that it has in memory.
-    fn killed(&mut self, _: Participant) {}
+    /// Handles a node being killed, which loses its in-memory state.
+    fn on_kill(&mut self, _: ParticipantId) {}
 
-    /// Whether a message is still due.
-    fn is_waiting(&self) -> bool {
+    /// Returns whether a required message has yet to be sent.
+    fn has_pending(&self) -> bool {
         false
     }
 
-    /// The run has come to its regular end.
-    fn finish(&mut self, _: &Context, _: &mut Tally) {}
+    /// Performs the final checks. Not called if the run was interrupted.
+    fn finish(&mut self, _: &RuleContext, _: &mut RuleStatus) {}
 }
 
-/// What is known about a rule so far.
-pub(super) struct Tally {
+/// The results of a rule so far.
+pub(super) struct RuleStatus {
     pub(super) rule: &'static Rule,
-    /// Number of times that it could have been broken.
-    pub(super) tested: u64,
-    pub(super) findings: Findings,
-    /// Why it is undecided.
-    pub(super) doubt: Option<String>,
+    /// The number of times that the rule could have been violated.
+    pub(super) checked_count: u64,
+    pub(super) anomalies: AnomalyCollector,
+    /// The reason that the result is unknown, if it is.
+    pub(super) unknown_reason: Option<String>,
 }
 
-impl Tally {
-    /// Calls `judge` for each way in which the message of a node fits `when`.
-    pub(super) fn when(
+impl RuleStatus {
+    /// Calls `check` for each match of `message` against the rule's `when` patterns. Ignores
+    /// messages that were not sent by a node.
+    pub(super) fn for_each_trigger(
         &mut self,
         message: &Message<'_>,
-        context: &Context,
-        mut judge: impl FnMut(&mut Self, &Bindings<'_>),
+        context: &RuleContext,
+        mut check: impl FnMut(&mut Self, &Bindings<'_>),
     ) {
         let rule = self.rule;
         if context.is_node(message.sent.src) {
-            rule.facts(&rule.when, message, |_, facts| {
-                self.tested += 1;
-                judge(self, facts);
+            rule.for_each_match(&rule.when, message, |_, bindings| {
+                self.checked_count += 1;
+                check(self, bindings);
             });
         }
     }
 
-    /// Notes a violation by a node, with the wrong message after those that it contradicts.
-    pub(super) fn broken<'a>(
+    /// Records a violation by `node`. `witness` holds the offending message and the earlier
+    /// messages that it conflicts with.
+    pub(super) fn record_violation<'a>(
         &mut self,
-        context: &Context,
-        node: Participant,
-        witness: impl IntoIterator<Item = &'a Sent>,
-        what: impl FnOnce(&Rule) -> String,
+        context: &RuleContext,
+        node: ParticipantId,
+        witness: impl IntoIterator<Item = &'a MessageMeta>,
+        describe: impl FnOnce(&Rule) -> String,
     ) {
-        self.findings.add(|| {
-            let what: String = what(self.rule).chars().take(MAX_CHARS).collect();
+        self.anomalies.push_with(|| {
+            let description: String = describe(self.rule).chars().take(MAX_CHARS).collect();
             let (title, node) = (&self.rule.title, &context.names[node]);
             let mut anomaly = Anomaly::new(
                 "broken-rule",
-                format!("Rule \"{title}\" violated: {node} {what}."),
+                format!("Rule \"{title}\" violated: {node} {description}."),
             );
             for sent in witness {
                 anomaly
@@ -88,18 +91,23 @@ impl Tally {
     }
 }
 
-/// A hash table by the values of variables. Numbers are equal by value.
+/// A hash map keyed by the values of variables. Numbers are compared by value, so `1` equals `1.0`.
 #[derive(Default)]
-pub(super) struct Groups<T> {
-    pub(super) all: Vec<T>,
-    numbers: FxHashMap<Box<[u8]>, usize>,
-    key: Vec<u8>,
+pub(super) struct GroupMap<T> {
+    pub(super) values: Vec<T>,
+    indices: FxHashMap<Box<[u8]>, usize>,
+    key_buffer: Vec<u8>,
 }
 
-impl<T: Default> Groups<T> {
-    /// The group with these values, among those of one pattern.
-    pub(super) fn of(&mut self, pattern: usize, names: &[Name], facts: &Bindings<'_>) -> &mut T {
-        let key = &mut self.key;
+impl<T: Default> GroupMap<T> {
+    /// Returns the group for a pattern index and the values of `names`, creating it if necessary.
+    pub(super) fn get_or_insert(
+        &mut self,
+        pattern: usize,
+        names: &[VarName],
+        bindings: &Bindings<'_>,
+    ) -> &mut T {
+        let key = &mut self.key_buffer;
         key.clear();
         key.extend((pattern as u32).to_le_bytes());
         let mut push = |tag: u8, bytes: &[u8]| {
@@ -107,18 +115,18 @@ impl<T: Default> Groups<T> {
             key.extend((bytes.len() as u32).to_le_bytes());
             key.extend(bytes);
         };
-        for value in names.iter().map(|name| facts.value(name)) {
-            match (value, integer(value)) {
+        for value in names.iter().map(|name| bindings.get_or_null(name)) {
+            match (value, json_integer(value)) {
                 (Value::String(text), _) => push(0, text.as_bytes()),
                 (_, Some(number)) => push(1, &number.to_le_bytes()),
-                _ => push(2, canonical(value).as_bytes()),
+                _ => push(2, canonical_json(value).as_bytes()),
             }
         }
-        let number = self.numbers.get(&key[..]).copied().unwrap_or_else(|| {
-            self.numbers.insert(key[..].into(), self.all.len());
-            self.all.push(T::default());
-            self.all.len() - 1
+        let index = self.indices.get(&key[..]).copied().unwrap_or_else(|| {
+            self.indices.insert(key[..].into(), self.values.len());
+            self.values.push(T::default());
+            self.values.len() - 1
         });
-        &mut self.all[number]
+        &mut self.values[index]
     }
 }

@@ -1,4 +1,4 @@
-//! Rules as they are written, and what is wrong with them.
+//! Deserializes and validates the rules in a workload file.
 
 use std::collections::BTreeSet;
 
@@ -6,15 +6,15 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::rule::{ENVELOPE, MessagePattern, Quorum, Rule, Verb};
-use crate::options::{LEAST, LONGEST_S};
-use crate::pattern::written::{check_operands, message, pattern, several};
-use crate::pattern::{Name, Pattern, text_of};
-use crate::toml_file::At;
+use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Quorum, Rule, RuleCondition};
+use crate::options::{MAX_DURATION_S, MIN_POSITIVE};
+use crate::pattern::written::{one_or_many, parse_message, parse_pattern, validate_operands};
+use crate::pattern::{Pattern, VarName, to_plain_string};
+use crate::toml_file::TableCursor;
 
 /// A rule about messages. It has `when` and exactly one condition, such as `one` or `needs`.
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct WrittenRule {
+pub(crate) struct RawRule {
     /// A one-sentence statement of the rule.
     title: Option<String>,
     /// The message pattern that the rule applies to, or a list of patterns.
@@ -47,12 +47,12 @@ pub(crate) struct WrittenRule {
     #[schemars(range(min = 1, max = 1_000_000))]
     at_least: Option<usize>,
     /// The rule's time window, in seconds.
-    #[schemars(range(min = LEAST, max = LONGEST_S))]
+    #[schemars(range(min = MIN_POSITIVE, max = MAX_DURATION_S))]
     within_s: Option<f64>,
 }
 
-/// Each verb, with the keys that may stand beside it.
-const VERBS: [(&str, &[&str]); 8] = [
+/// The key of each condition, and the other keys that it can be combined with.
+const CONDITIONS: [(&str, &[&str]); 8] = [
     ("one", &["per"]),
     ("at_most", &["per", "within_s", "sum", "minus"]),
     ("rises", &["per"]),
@@ -63,22 +63,27 @@ const VERBS: [(&str, &[&str]); 8] = [
     ("leads_to", &["within_s"]),
 ];
 
-/// The rule that nodes send each other nothing but these messages.
-pub(crate) fn allowed(at: &mut At<'_, '_>, key: &str, messages: &Value) -> Rule {
+/// Parses a rule that only allows nodes to send each other the given messages.
+pub(crate) fn parse_allowlist_rule(
+    at: &mut TableCursor<'_, '_>,
+    key: &str,
+    messages: &Value,
+) -> Rule {
     Rule {
         title: "Nodes send each other only the messages that the exercise allows".to_owned(),
         when: Vec::new(),
-        verb: Verb::Allowed,
-        others: patterns(at, key, messages),
+        condition: RuleCondition::Allowed,
+        related: parse_patterns(at, key, messages),
         per: Vec::new(),
         within_ns: None,
-        in_texts: BTreeSet::new(),
+        interpolated_variables: BTreeSet::new(),
     }
 }
 
-impl WrittenRule {
-    /// The rule, unless mistakes keep it from being one.
-    pub(crate) fn read(&self, at: &mut At<'_, '_>, name: &str) -> Option<Rule> {
+impl RawRule {
+    /// Parses and validates the rule, reporting errors to `at`. Returns `None` if no rule can be
+    /// built.
+    pub(crate) fn parse(&self, at: &mut TableCursor<'_, '_>, name: &str) -> Option<Rule> {
         let Some(when) = &self.when else {
             at.error(
                 "",
@@ -87,7 +92,7 @@ impl WrittenRule {
             );
             return None;
         };
-        let (when, key) = (patterns(at, "when", when), verb(at)?);
+        let (when, key) = (parse_patterns(at, "when", when), condition_key(at)?);
         let (others_key, others) = match key {
             "needs" => (key, &self.needs),
             "never_after" => (key, &self.never_after),
@@ -96,56 +101,61 @@ impl WrittenRule {
         };
         let others = others
             .as_ref()
-            .map(|others| patterns(at, others_key, others));
+            .map(|others| parse_patterns(at, others_key, others));
         let mut others = others.unwrap_or_default();
-        let mut taken = vec![("when", common(&when))];
-        taken.extend(self.minus.as_ref().map(|_| ("minus", common(&others))));
+        let mut captured = vec![("when", common_variables(&when))];
+        captured.extend(
+            self.minus
+                .as_ref()
+                .map(|_| ("minus", common_variables(&others))),
+        );
         for other in &mut others {
-            let shared = &other.whole.variables() & &taken[0].1;
+            let shared = &other.pattern.variables() & &captured[0].1;
             other.shared = shared
                 .into_iter()
-                .filter(|name| !ENVELOPE.contains(name))
+                .filter(|name| !ENVELOPE_VARIABLES.contains(name))
                 .collect();
         }
-        let per = self.per.iter().flat_map(several);
+        let per = self.per.iter().flat_map(one_or_many);
         let per = per
-            .filter_map(|name| variable(at, "per", &text_of(name), &taken))
+            .filter_map(|name| parse_variable(at, "per", &to_plain_string(name), &captured))
             .collect();
-        let quorum = self.quorum(at);
-        let mut named = |key, text: &Option<String>| variable(at, key, text.as_ref()?, &taken);
-        let rises = |variable, strictly| Verb::Rises { variable, strictly };
-        let verb = match key {
-            "one" => Verb::One(named(key, &self.one)?),
-            "at_most" => Verb::AtMost {
-                most: self.at_most?,
+        let quorum = self.parse_quorum(at);
+        let mut named =
+            |key, text: &Option<String>| parse_variable(at, key, text.as_ref()?, &captured);
+        let rises = |variable, strictly| RuleCondition::Monotonic { variable, strictly };
+        let condition = match key {
+            "one" => RuleCondition::SameValue(named(key, &self.one)?),
+            "at_most" => RuleCondition::AtMost {
+                limit: self.at_most?,
                 sum: named("sum", &self.sum),
             },
             "rises" => rises(named(key, &self.rises)?, true),
             "never_falls" => rises(named(key, &self.never_falls)?, false),
-            "lamport" => Verb::Lamport(named(key, &self.lamport)?),
-            "needs" => Verb::Needs(quorum),
-            "never_after" => Verb::NeverAfter,
-            _ => Verb::LeadsTo,
+            "lamport" => RuleCondition::Lamport(named(key, &self.lamport)?),
+            "needs" => RuleCondition::Needs(quorum),
+            "never_after" => RuleCondition::NeverAfter,
+            _ => RuleCondition::LeadsTo,
         };
         let title = self.title.as_deref().unwrap_or(name);
         Some(Rule {
             title: title.trim_end_matches('.').to_owned(),
-            in_texts: when
+            interpolated_variables: when
                 .iter()
                 .chain(&others)
-                .flat_map(|one| one.whole.in_texts())
+                .flat_map(|one| one.pattern.interpolated_variables())
                 .collect(),
             when,
-            verb,
-            others,
+            condition,
+            related: others,
             per,
             within_ns: self.within_s.map(|s| (s * 1e9) as u64),
         })
     }
 
-    fn quorum(&self, at: &mut At<'_, '_>) -> Quorum {
+    fn parse_quorum(&self, at: &mut TableCursor<'_, '_>) -> Quorum {
         match (&self.by, self.by.as_ref().and_then(Value::as_u64)) {
-            (None, _) => Quorum::Times(self.at_least.unwrap_or(1)),
+            (None, _) => Quorum::Messages(self.at_least.unwrap_or(1)),
             (_, Some(nodes @ 1..)) => Quorum::Nodes(nodes as usize),
             (Some(word), _) if word == "majority" => Quorum::Majority,
             (Some(word), _) => {
@@ -158,26 +168,34 @@ impl WrittenRule {
     }
 }
 
-/// The one verb of a rule. Keys that would have no effect beside it are errors.
-fn verb(at: &mut At<'_, '_>) -> Option<&'static str> {
-    let found: Vec<_> = VERBS.iter().filter(|(verb, _)| at.has(verb)).collect();
+/// Returns the key of the rule's only condition. Reports keys that have no effect with that
+/// condition.
+fn condition_key(at: &mut TableCursor<'_, '_>) -> Option<&'static str> {
+    let found: Vec<_> = CONDITIONS
+        .iter()
+        .filter(|(verb, _)| at.contains_key(verb))
+        .collect();
     let [(verb, keys)] = found[..] else {
         let found = match found.iter().map(|(verb, _)| *verb).collect::<Vec<_>>() {
             found if found.is_empty() => "none".to_owned(),
             found => found.join(" and "),
         };
-        let all = VERBS.map(|(verb, _)| verb).join(", ");
+        let all = CONDITIONS.map(|(verb, _)| verb).join(", ");
         at.error(
             "",
             format!("a rule needs `when` and exactly one of {all} (found {found})"),
         );
         return None;
     };
-    let all: BTreeSet<&str> = VERBS.iter().flat_map(|(_, keys)| *keys).copied().collect();
+    let all: BTreeSet<&str> = CONDITIONS
+        .iter()
+        .flat_map(|(_, keys)| *keys)
+        .copied()
+        .collect();
     let others = all.into_iter().filter(|key| !keys.contains(key));
     let pairs = others.map(|key| (key, *verb));
     for (key, other) in pairs.chain([("at_least", "by"), ("within_s", "minus")]) {
-        if at.has(key) && at.has(other) {
+        if at.contains_key(key) && at.contains_key(other) {
             at.error(
                 key,
                 format!("`{key}` has no effect with `{other}`: remove it"),
@@ -187,25 +205,25 @@ fn verb(at: &mut At<'_, '_>) -> Option<&'static str> {
     Some(verb)
 }
 
-fn patterns(at: &mut At<'_, '_>, key: &str, written: &Value) -> Vec<MessagePattern> {
-    if several(written).is_empty() {
+fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<MessagePattern> {
+    if one_or_many(raw).is_empty() {
         at.error(
             key,
             "an empty list matches no message: add at least one pattern",
         );
     }
-    let read = several(written).iter().map(|written| {
-        let message = message(at, key, written);
-        let read = MessagePattern::of(pattern(at, key, message));
-        if matches!(&read.whole, Pattern::Map(all) if all.len() > read.whole.fields().count()) {
+    let patterns = one_or_many(raw).iter().map(|written| {
+        let message = parse_message(at, key, written);
+        let parsed = MessagePattern::new(parse_pattern(at, key, message));
+        if matches!(&parsed.pattern, Pattern::Map(all) if all.len() > parsed.pattern.fields().count()) {
             at.error(
                 key,
                 "the top-level field names of a message must be literal",
             );
         }
-        let mut bound = ENVELOPE.into();
-        for (name, field) in read.request.iter().chain(&read.fields) {
-            check_operands(at, key, field, &mut bound);
+        let mut bound = ENVELOPE_VARIABLES.into();
+        for (name, field) in parsed.request.iter().chain(&parsed.fields) {
+            validate_operands(at, key, field, &mut bound);
             if field.variables().contains("message") {
                 let error = format!(
                     "{{message}} is reserved for the message's number in the run: rename the \
@@ -214,24 +232,25 @@ fn patterns(at: &mut At<'_, '_>, key: &str, written: &Value) -> Vec<MessagePatte
                 at.error(key, error);
             }
         }
-        read
+        parsed
     });
-    read.collect()
+    patterns.collect()
 }
 
-/// The variables that all of these patterns have.
-fn common(patterns: &[MessagePattern]) -> BTreeSet<Name> {
-    let all = patterns.iter().map(|one| one.whole.variables());
-    &all.reduce(|one, other| &one & &other).unwrap_or_default() | &ENVELOPE.into()
+/// Returns the variables that all `patterns` bind, plus the envelope variables.
+fn common_variables(patterns: &[MessagePattern]) -> BTreeSet<VarName> {
+    let all = patterns.iter().map(|one| one.pattern.variables());
+    &all.reduce(|one, other| &one & &other).unwrap_or_default() | &ENVELOPE_VARIABLES.into()
 }
 
-/// The variable that a text such as `{term}` names; the patterns of each key must take it.
-fn variable(
-    at: &mut At<'_, '_>,
+/// Parses a variable reference such as `{term}`. The patterns of every key in `captured` must bind
+/// the variable.
+fn parse_variable(
+    at: &mut TableCursor<'_, '_>,
     key: &str,
     text: &str,
-    taken: &[(&str, BTreeSet<Name>)],
-) -> Option<Name> {
+    captured: &[(&str, BTreeSet<VarName>)],
+) -> Option<VarName> {
     let Some(name) = text
         .strip_prefix('{')
         .and_then(|text| text.strip_suffix('}'))
@@ -245,7 +264,7 @@ fn variable(
         );
         return None;
     };
-    if let Some((by, taken)) = taken.iter().find(|(_, taken)| !taken.contains(name)) {
+    if let Some((by, taken)) = captured.iter().find(|(_, taken)| !taken.contains(name)) {
         let taken: Vec<String> = taken.iter().map(|name| format!("{{{name}}}")).collect();
         at.error(
             key,
@@ -255,5 +274,5 @@ fn variable(
             ),
         );
     }
-    taken[0].1.get(name).copied()
+    captured[0].1.get(name).copied()
 }

@@ -1,33 +1,36 @@
-//! A table of bounded size, for requests that may still be answered and messages in flight.
+//! A bounded map for pending requests and in-flight messages.
 
 use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
-/// Minimum number of entries that are remembered.
-const REMEMBERED: usize = 1 << 20;
+/// The capacity of one generation. At least this many of the latest insertions are kept.
+const GENERATION_CAPACITY: usize = 1 << 20;
 
-/// A hash table in two generations, which forgets the older one when the newer one is full.
-pub(crate) struct Recent<K, V>([FxHashMap<K, V>; 2]);
+/// A hash map with two generations. When the newer one is full, the older one is dropped.
+pub(crate) struct BoundedMap<K, V>([FxHashMap<K, V>; 2]);
 
-impl<K, V> Default for Recent<K, V> {
+impl<K, V> Default for BoundedMap<K, V> {
     fn default() -> Self {
         Self(Default::default())
     }
 }
 
-impl<K: Hash + Eq, V> Recent<K, V> {
+impl<K: Hash + Eq, V> BoundedMap<K, V> {
+    /// Inserts an entry, first dropping the older generation if the newer one is full.
     pub(crate) fn insert(&mut self, key: K, value: V) {
-        if self.0[0].len() == REMEMBERED {
+        if self.0[0].len() == GENERATION_CAPACITY {
             self.0[1] = std::mem::take(&mut self.0[0]);
         }
         self.0[0].insert(key, value);
     }
 
+    /// Returns the newest value for `key`.
     pub(crate) fn get(&self, key: &K) -> Option<&V> {
         self.0.iter().find_map(|all| all.get(key))
     }
 
+    /// Removes and returns the newest value for `key`.
     pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
         self.0.iter_mut().find_map(|all| all.remove(key))
     }

@@ -1,39 +1,41 @@
-//! Response (`leads_to`): a message that reaches a node, or that a client is told, is followed by
-//! another one.
+//! The response pattern (`leads_to`): a message that is delivered to a node or sent to a client
+//! must be followed by another message.
 //!
-//! Faults are not held against nodes. A deadline counts only while there is none, a message that
-//! comes again obliges to nothing new, and a killed node owes nothing for what it received.
+//! Nodes are not blamed for faults. Deadlines only apply while no fault is active, a duplicate
+//! creates no new obligation, and killing a node cancels the obligations from messages that it
+//! received.
 
 use std::collections::BTreeMap;
 
-use super::context::Context;
-use super::message::{Message, Participant, Sent};
-use super::property::{Groups, Property, Tally};
+use super::context::RuleContext;
+use super::message::{Message, MessageMeta, ParticipantId};
+use super::property::{GroupMap, Property, RuleStatus};
 use super::rule::Rule;
-use crate::pattern::Known;
+use crate::pattern::OwnedBindings;
 
-/// What has waited for less at the end of a run is not judged, unless the rule has a deadline.
+/// Obligations that are younger than this at the end of a run are ignored, unless the rule has its
+/// own deadline.
 const GRACE_NS: u64 = 2_000_000_000;
 
-/// See the module.
+/// Checks a `leads_to` rule.
 #[derive(Default)]
-pub(super) struct Response {
-    /// Obligations by number: their messages, and the facts of these.
-    open: BTreeMap<u64, (Sent, Known)>,
-    count: u64,
-    groups: Groups<Group>,
+pub(super) struct LeadsTo {
+    /// The unmet obligations by ID, each with its triggering message and bindings.
+    pending: BTreeMap<u64, (MessageMeta, OwnedBindings)>,
+    last_id: u64,
+    groups: GroupMap<Group>,
 }
 
 #[derive(Default)]
 struct Group {
-    /// The obligations that a message of this group meets.
+    /// The IDs of the obligations that a message in this group would meet.
     waiting: Vec<u64>,
-    /// The number of the last such message.
+    /// The ID of the last message in this group.
     last: Option<u64>,
 }
 
-/// The node that owes what must follow.
-fn debtor(sent: &Sent, context: &Context) -> Participant {
+/// Returns the node that must send the follow-up message.
+fn responsible_node(sent: &MessageMeta, context: &RuleContext) -> ParticipantId {
     if context.is_node(sent.dest) {
         sent.dest
     } else {
@@ -41,51 +43,59 @@ fn debtor(sent: &Sent, context: &Context) -> Participant {
     }
 }
 
-impl Response {
-    fn oblige(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
-        let (rule, sent): (&Rule, _) = (tally.rule, message.sent);
+impl LeadsTo {
+    fn add_obligations(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus,
+    ) {
+        let (rule, sent): (&Rule, _) = (status.rule, message.sent);
         let is_between_nodes = context.is_node(sent.src) && context.is_node(sent.dest);
-        rule.facts(&rule.when, message, |_, facts| {
+        rule.for_each_match(&rule.when, message, |_, bindings| {
             let mut is_met = false;
-            self.count += 1;
-            for (number, other) in rule.others.iter().enumerate() {
-                let group = self.groups.of(number, &other.shared, facts);
-                group.waiting.push(self.count);
-                // It is late or repeated, or it was met while its request was being served.
+            self.last_id += 1;
+            for (index, other) in rule.related.iter().enumerate() {
+                let group = self.groups.get_or_insert(index, &other.shared, bindings);
+                group.waiting.push(self.last_id);
+                // The obligation is already met if the trigger is late or duplicated, or if the
+                // follow-up was sent while the request was being handled.
                 let is_late = is_between_nodes && !other.shared.is_empty();
                 is_met |= group
                     .last
                     .is_some_and(|last| is_late || last > sent.request.unwrap_or(sent.id));
             }
             match is_met {
-                true => tally.tested += 1,
+                true => status.checked_count += 1,
                 false => {
                     _ = self
-                        .open
-                        .insert(self.count, (sent, facts.clone().into_known()));
+                        .pending
+                        .insert(self.last_id, (sent, bindings.clone().into_owned()));
                 }
             }
         });
     }
 }
 
-impl Property for Response {
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
-        let (rule, sent) = (tally.rule, &message.sent);
+impl Property for LeadsTo {
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+        let (rule, sent) = (status.rule, &message.sent);
         if !context.is_node(sent.src) {
             return;
         }
-        rule.facts(&rule.others, message, |number, facts| {
-            let group = self.groups.of(number, &rule.others[number].shared, facts);
+        rule.for_each_match(&rule.related, message, |index, bindings| {
+            let group = self
+                .groups
+                .get_or_insert(index, &rule.related[index].shared, bindings);
             group.last = Some(sent.id);
             let met = std::mem::take(&mut group.waiting).into_iter();
-            for (cause, _) in met.filter_map(|number| self.open.remove(&number)) {
-                tally.tested += 1;
+            for (cause, _) in met.filter_map(|number| self.pending.remove(&number)) {
+                status.checked_count += 1;
                 let after_ns = sent.time_ns - cause.time_ns;
                 if rule.within_ns.is_some_and(|ns| after_ns > ns)
-                    && context.is_calm_since(cause.time_ns)
+                    && context.is_fault_free_since(cause.time_ns)
                 {
-                    tally.broken(context, sent.src, [&cause, sent], |_| {
+                    status.record_violation(context, sent.src, [&cause, sent], |_| {
                         format!(
                             "took {:.3} s to send the required message",
                             after_ns as f64 / 1e9
@@ -95,30 +105,35 @@ impl Property for Response {
             }
         });
         if !context.is_node(sent.dest) {
-            self.oblige(message, context, tally);
+            self.add_obligations(message, context, status);
         }
     }
 
-    fn delivered(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
-        self.oblige(message, context, tally);
+    fn on_deliver(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus,
+    ) {
+        self.add_obligations(message, context, status);
     }
 
-    fn killed(&mut self, node: Participant) {
-        self.open.retain(|_, (sent, _)| sent.dest != node);
+    fn on_kill(&mut self, node: ParticipantId) {
+        self.pending.retain(|_, (sent, _)| sent.dest != node);
     }
 
-    fn is_waiting(&self) -> bool {
-        !self.open.is_empty()
+    fn has_pending(&self) -> bool {
+        !self.pending.is_empty()
     }
 
-    fn finish(&mut self, context: &Context, tally: &mut Tally) {
-        let within_ns = tally.rule.within_ns.unwrap_or(GRACE_NS);
-        for (sent, facts) in self.open.values() {
+    fn finish(&mut self, context: &RuleContext, status: &mut RuleStatus) {
+        let within_ns = status.rule.within_ns.unwrap_or(GRACE_NS);
+        for (sent, bindings) in self.pending.values() {
             if sent.time_ns + within_ns < context.now_ns {
-                tally.broken(context, debtor(sent, context), [sent], |rule| {
+                status.record_violation(context, responsible_node(sent, context), [sent], |rule| {
                     format!(
                         "sent or received a message that was never followed by {}",
-                        rule.others_for(facts)
+                        rule.format_related(bindings)
                     )
                 });
             }

@@ -1,162 +1,169 @@
-//! A rule, and the facts that its patterns take from a message.
+//! The definition of a rule, and matching of its patterns against messages.
 
 use std::collections::BTreeSet;
 
 use super::message::Message;
-use crate::pattern::{Bindings, Name, Pattern, match_all};
+use crate::pattern::{Bindings, Pattern, VarName, match_all};
 
-/// Variables that every message has, each with a value of its own.
-pub(super) const ENVELOPE: [Name; 4] = ["src", "dest", "type", "message"];
+/// The variables that every message binds implicitly.
+pub(super) const ENVELOPE_VARIABLES: [VarName; 4] = ["src", "dest", "type", "message"];
 
-/// What must hold whenever a node sends a message.
+/// A condition that must hold whenever a node sends a matching message.
 #[derive(Debug)]
 pub(crate) struct Rule {
-    /// A sentence without its full stop.
+    /// A one-sentence statement of the rule, without the final period.
     pub(crate) title: String,
-    /// The messages that it is about.
+    /// The patterns of the messages that trigger the rule.
     pub(super) when: Vec<MessagePattern>,
-    pub(super) verb: Verb,
-    /// The messages that the verb names.
-    pub(super) others: Vec<MessagePattern>,
+    pub(super) condition: RuleCondition,
+    /// The patterns that the condition refers to, such as those of `needs`.
+    pub(super) related: Vec<MessagePattern>,
     /// The variables by which messages are grouped.
-    pub(super) per: Vec<Name>,
-    /// How long ago, or how much later.
+    pub(super) per: Vec<VarName>,
+    /// The time window, which extends backward or forward depending on the condition.
     pub(super) within_ns: Option<u64>,
-    /// Variables that stand inside a text somewhere: for them 7 and "7" are the same.
-    pub(super) in_texts: BTreeSet<Name>,
+    /// Variables that are embedded in a string in some pattern. For these, `7` and `"7"` are equal.
+    pub(super) interpolated_variables: BTreeSet<VarName>,
 }
 
-/// What must hold.
+/// The condition that a rule imposes on matching messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verb {
+pub(super) enum RuleCondition {
     /// All messages of a group have the same value.
-    One(Name),
-    /// Each value of a group is greater than those before, or at least as great.
-    Rises { variable: Name, strictly: bool },
-    /// The value is greater than all that its sender had received.
-    Lamport(Name),
-    /// Bounded existence: the number of messages or the sum of a variable, less that of the others.
-    AtMost { most: u64, sum: Option<Name> },
-    /// Precedence: enough of the others happened before.
+    SameValue(VarName),
+    /// The values in a group never decrease. With `strictly`, they must increase.
+    Monotonic { variable: VarName, strictly: bool },
+    /// The value exceeds every value that its sender has received (a Lamport clock).
+    Lamport(VarName),
+    /// Bounded existence: limits the number of messages or the sum of a variable, minus that of the
+    /// related messages.
+    AtMost { limit: u64, sum: Option<VarName> },
+    /// Precedence: enough related messages happened before.
     Needs(Quorum),
-    /// Absence: none of the others happened before.
+    /// Absence: no related message happened before.
     NeverAfter,
-    /// Response: one of the others follows.
+    /// Response: a related message follows.
     LeadsTo,
-    /// Nodes send each other nothing but the others.
+    /// Nodes send each other only messages that match a related pattern.
     Allowed,
 }
 
-/// How much is needed.
+/// The number of earlier messages or nodes that a `needs` rule requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Quorum {
-    /// Number of messages.
-    Times(usize),
-    /// Number of nodes that sent or received them.
+    /// A number of messages.
+    Messages(usize),
+    /// A number of distinct nodes that sent or received the messages.
     Nodes(usize),
     Majority,
     All,
 }
 
-/// A pattern of messages, with its type apart: most messages have another one.
+/// A message pattern, split up so that messages of other types can be skipped quickly.
 #[derive(Debug)]
 pub(super) struct MessagePattern {
-    pub(super) whole: Pattern,
-    pub(super) kind: Option<Name>,
-    pub(super) fields: Vec<(Name, Pattern)>,
-    /// The fields of the request, if `in_reply_to` is a pattern of it.
-    pub(super) request: Vec<(Name, Pattern)>,
-    /// The variables that it has in common with `when`.
-    pub(super) shared: Vec<Name>,
+    pub(super) pattern: Pattern,
+    pub(super) kind: Option<VarName>,
+    pub(super) fields: Vec<(VarName, Pattern)>,
+    /// The patterns for the fields of the request, if `in_reply_to` is an object pattern.
+    pub(super) request: Vec<(VarName, Pattern)>,
+    /// The variables that this pattern shares with `when`.
+    pub(super) shared: Vec<VarName>,
 }
 
 impl MessagePattern {
-    pub(super) fn of(whole: Pattern) -> Self {
-        let leaked = |name: &str| -> Name { name.to_owned().leak() };
-        let owned = |(name, field): (&str, &Pattern)| (leaked(name), field.clone());
+    /// Splits a pattern into its type, its own fields and the fields of its request.
+    pub(super) fn new(pattern: Pattern) -> Self {
+        let leak = |name: &str| -> VarName { name.to_owned().leak() };
+        let owned = |(name, field): (&str, &Pattern)| (leak(name), field.clone());
         let (mut fields, mut request) = (Vec::new(), Vec::new());
-        for field in whole.fields() {
+        for field in pattern.fields() {
             match field {
                 ("type", kind) if kind.as_str().is_some() => {}
-                ("in_reply_to", asked @ Pattern::Map(_)) => {
-                    request.extend(asked.fields().map(owned));
+                ("in_reply_to", request_pattern @ Pattern::Map(_)) => {
+                    request.extend(request_pattern.fields().map(owned));
                 }
                 field => fields.push(owned(field)),
             }
         }
         Self {
-            kind: whole.kind().map(leaked),
-            whole,
+            kind: pattern.message_type().map(leak),
+            pattern,
             fields,
             request,
             shared: Vec::new(),
         }
     }
 
-    /// Whether messages of a type can fit.
-    pub(super) fn concerns(&self, kind: &str) -> bool {
+    /// Returns whether a message of type `kind` can match.
+    pub(super) fn matches_type(&self, kind: &str) -> bool {
         self.kind.is_none_or(|own| own == kind)
     }
 }
 
 impl Rule {
+    /// Returns the `when` patterns followed by the related patterns.
     pub(super) fn patterns(&self) -> impl Iterator<Item = &MessagePattern> {
-        self.when.iter().chain(&self.others)
+        self.when.iter().chain(&self.related)
     }
 
-    /// Its messages as they are written, for documents.
-    pub(super) fn messages(&self) -> Vec<String> {
+    /// Formats all patterns for display.
+    pub(super) fn format_patterns(&self) -> Vec<String> {
         let all = self.patterns();
-        all.map(|one| one.whole.shown(&Bindings::default()))
+        all.map(|one| one.pattern.to_display_string(&Bindings::default()))
             .collect()
     }
 
-    /// The same, each after the word for its role.
-    pub(crate) fn messages_with_roles(&self) -> Vec<String> {
-        let verb = match self.verb {
-            Verb::AtMost { .. } => "minus",
-            Verb::Needs(_) => "needs",
-            Verb::NeverAfter => "never after",
-            Verb::LeadsTo => "leads to",
+    /// Formats all patterns for display, each prefixed with its role, such as `when` or `needs`.
+    pub(crate) fn format_patterns_with_roles(&self) -> Vec<String> {
+        let related_role = match self.condition {
+            RuleCondition::AtMost { .. } => "minus",
+            RuleCondition::Needs(_) => "needs",
+            RuleCondition::NeverAfter => "never after",
+            RuleCondition::LeadsTo => "leads to",
             _ => "allowed",
         };
         let roles = self
             .when
             .iter()
             .map(|_| "when")
-            .chain(std::iter::repeat(verb));
-        let all = roles.zip(self.messages());
+            .chain(std::iter::repeat(related_role));
+        let all = roles.zip(self.format_patterns());
         all.map(|(role, one)| format!("{role} {one}")).collect()
     }
 
-    /// Whether it uses a variable.
-    pub(super) fn uses(&self, name: Name) -> bool {
-        let own = match self.verb {
-            Verb::One(own) | Verb::Lamport(own) | Verb::Rises { variable: own, .. } => own,
+    /// Returns whether the rule uses the variable `name`.
+    pub(super) fn uses_variable(&self, name: VarName) -> bool {
+        let own = match self.condition {
+            RuleCondition::SameValue(own)
+            | RuleCondition::Lamport(own)
+            | RuleCondition::Monotonic { variable: own, .. } => own,
             _ => "",
         };
         let has = |one: &MessagePattern| {
-            let mut bound = &one.whole.variables() | &BTreeSet::from(ENVELOPE);
+            let mut bound = &one.pattern.variables() | &BTreeSet::from(ENVELOPE_VARIABLES);
             bound.remove(name);
-            one.whole.variables().contains(name) || one.whole.free_operand(&mut bound).is_some()
+            one.pattern.variables().contains(name)
+                || one.pattern.first_unbound_operand(&mut bound).is_some()
         };
         own == name || self.per.contains(&name) || self.patterns().any(has)
     }
 
-    /// Calls `take` for each way in which a message fits one of the patterns, with its number.
-    pub(super) fn facts(
+    /// Calls `on_match` with the pattern's index and the bindings for each match of `message`
+    /// against `patterns`.
+    pub(super) fn for_each_match(
         &self,
         patterns: &[MessagePattern],
         message: &Message<'_>,
-        mut take: impl FnMut(usize, &Bindings<'_>),
+        mut on_match: impl FnMut(usize, &Bindings<'_>),
     ) {
         let patterns = patterns.iter().enumerate();
-        for (number, pattern) in patterns.filter(|(_, pattern)| pattern.concerns(message.kind)) {
-            let of_request = |name: Name| message.request.as_ref()?.get(name);
+        for (index, pattern) in patterns.filter(|(_, pattern)| pattern.matches_type(message.kind)) {
+            let request_field = |name: VarName| message.request.as_ref()?.get(name);
             let request = pattern
                 .request
                 .iter()
-                .map(|(name, field)| (field, of_request(name)));
+                .map(|(name, field)| (field, request_field(name)));
             let own = pattern
                 .fields
                 .iter()
@@ -168,14 +175,14 @@ impl Rule {
                 .map(|(name, value)| (*name, value));
             match_all(
                 request.chain(own),
-                &mut Bindings::borrowing(envelope),
-                &mut |facts| {
-                    if self.in_texts.is_empty() {
-                        take(number, facts);
+                &mut Bindings::from_borrowed(envelope),
+                &mut |bindings| {
+                    if self.interpolated_variables.is_empty() {
+                        on_match(index, bindings);
                     } else {
-                        let mut facts = facts.clone();
-                        facts.restore_numbers(&self.in_texts);
-                        take(number, &facts);
+                        let mut bindings = bindings.clone();
+                        bindings.restore_numbers(&self.interpolated_variables);
+                        on_match(index, &bindings);
                     }
                     false
                 },
@@ -183,21 +190,28 @@ impl Rule {
         }
     }
 
-    /// The messages of the verb, as far as these facts determine them.
-    pub(super) fn others_for(&self, facts: &Bindings<'_>) -> String {
-        let all = self.others.iter().map(|other| {
-            let shared = other.shared.iter().map(|name| (*name, facts.value(name)));
-            other.whole.shown(&Bindings::borrowing(shared))
+    /// Formats the related patterns, with their shared variables replaced by the values in
+    /// `bindings`.
+    pub(super) fn format_related(&self, bindings: &Bindings<'_>) -> String {
+        let all = self.related.iter().map(|other| {
+            let shared = other
+                .shared
+                .iter()
+                .map(|name| (*name, bindings.get_or_null(name)));
+            other
+                .pattern
+                .to_display_string(&Bindings::from_borrowed(shared))
         });
         all.collect::<Vec<_>>().join(" or ")
     }
 
-    /// The group of a message, for the end of a sentence.
-    pub(super) fn group(&self, facts: &Bindings<'_>) -> String {
+    /// Formats the values that identify a group, as in ` for term 3`. Returns an empty string if
+    /// the rule has no `per`.
+    pub(super) fn format_group(&self, bindings: &Bindings<'_>) -> String {
         let values = self
             .per
             .iter()
-            .map(|name| format!("{name} {}", facts.value(name)));
+            .map(|name| format!("{name} {}", bindings.get_or_null(name)));
         match values.collect::<Vec<_>>() {
             values if values.is_empty() => String::new(),
             values => format!(" for {}", values.join(", ")),

@@ -1,4 +1,4 @@
-//! Rules on scripted runs, and `needs` against a search for chains of messages.
+//! Tests rules on scripted runs, and compares `needs` with a reference model of causality.
 
 use std::sync::Arc;
 
@@ -8,28 +8,32 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::event::{Event, FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind};
+use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
 use crate::monitor::Monitor;
 use crate::options::Fault;
 use crate::toml_file::TomlFile;
 
-/// Judges steps such as `n0>n1 a x=1` (sent and delivered), `n0~n1 a` (only sent), `deliver 0`,
-/// `drop 0`, `wait 60` (milliseconds), `pause n0`, `resume n0`, `kill n0` and `fault on`.
-fn judge(rule: &str, script: &str) -> CheckResult {
+/// Checks a rule against a script. Steps include `n0>n1 a x=1` (sent and delivered), `n0~n1 a`
+/// (only sent), `deliver 0`, `drop 0`, `wait 60` (milliseconds), `pause n0`, `resume n0`, `kill n0`
+/// and `fault on`.
+fn run_script(rule: &str, script: &str) -> CheckResult {
     let text = rule.replace("; ", "\n");
-    let rule = TomlFile::read(&text, |file, rule: WrittenRule| {
-        rule.read(&mut file.at(""), "Rule")
+    let rule = TomlFile::parse(&text, |file, rule: RawRule| {
+        rule.parse(&mut file.cursor(""), "Rule")
     });
-    let rule = Box::leak(Box::new(rule.expect("no mistakes").expect("a rule")));
+    let rule = Box::leak(Box::new(
+        rule.expect("the rule is valid")
+            .expect("the rule is complete"),
+    ));
     let mut monitor = RulesMonitor::new(&[("rule", rule)], &["n0", "n1", "n2"].map(String::from));
     let (mut time_ns, mut messages) = (0, Vec::<MessageEvent>::new());
     for step in script.split("; ") {
         let words: Vec<&str> = step.split(' ').collect();
         let number = || words[1].parse::<usize>().expect("a number");
-        let again = |message: &MessageEvent, step| {
+        let message_event = |message: &MessageEvent, step| {
             Event::Message(MessageEvent {
                 time_ns,
-                step,
+                kind: step,
                 ..message.clone()
             })
         };
@@ -45,8 +49,8 @@ fn judge(rule: &str, script: &str) -> CheckResult {
                 time_ns += number() as u64 * 1_000_000;
                 continue;
             }
-            "deliver" => again(&messages[number()], MessageStep::Deliver),
-            "drop" => again(&messages[number()], MessageStep::Drop),
+            "deliver" => message_event(&messages[number()], MessageEventKind::Deliver),
+            "drop" => message_event(&messages[number()], MessageEventKind::Drop),
             "pause" => node(NodeEventKind::Paused),
             "resume" => node(NodeEventKind::Resumed),
             "kill" => node(NodeEventKind::Killed),
@@ -55,19 +59,19 @@ fn judge(rule: &str, script: &str) -> CheckResult {
                 Event::Fault(FaultEvent {
                     time_ns,
                     fault,
-                    begins: true,
-                    what,
+                    is_start: true,
+                    description: what,
                     nodes,
                 })
             }
             link => {
-                let message = message(messages.len() as u64, &words);
-                monitor.on_event(&again(&message, MessageStep::Send));
+                let message = parse_message(messages.len() as u64, &words);
+                monitor.on_event(&message_event(&message, MessageEventKind::Send));
                 messages.push(message.clone());
                 if link.contains('~') {
                     continue;
                 }
-                again(&message, MessageStep::Deliver)
+                message_event(&message, MessageEventKind::Deliver)
             }
         };
         monitor.on_event(&event);
@@ -75,7 +79,7 @@ fn judge(rule: &str, script: &str) -> CheckResult {
     monitor.finish().remove(0)
 }
 
-fn message(id: u64, words: &[&str]) -> MessageEvent {
+fn parse_message(id: u64, words: &[&str]) -> MessageEvent {
     let mut body = json!({"type": words[1], "msg_id": id});
     for (name, value) in words.iter().filter_map(|word| word.split_once('=')) {
         let name = if name == "re" { "in_reply_to" } else { name };
@@ -84,35 +88,36 @@ fn message(id: u64, words: &[&str]) -> MessageEvent {
     MessageEvent {
         time_ns: 0,
         id,
-        step: MessageStep::Send,
+        kind: MessageEventKind::Send,
         src: words[0][..2].into(),
         dest: words[0][3..].into(),
-        between_nodes: !words[0].contains('c'),
+        is_internal: !words[0].contains('c'),
         body: Arc::from(serde_json::value::to_raw_value(&body).expect("JSON")),
-        why: None,
+        note: None,
     }
 }
 
-/// Judges scripts by a rule about messages `a` with a field `x`; `B` stands for such a `b`.
-fn assert_verdicts(verb: &str, cases: &[(&str, Verdict)]) {
+/// Asserts the verdict of each script under a rule about messages of type `a` with a field `x`. In
+/// `condition`, `B` expands to the same pattern for type `b`.
+fn assert_verdicts(condition: &str, cases: &[(&str, Verdict)]) {
     let rule = format!(
         "when = {{type='a', x='{{x}}'}}; {}",
-        verb.replace('B', "{type='b', x='{x}'}")
+        condition.replace('B', "{type='b', x='{x}'}")
     );
     for (script, verdict) in cases {
-        let result = judge(&rule, script);
+        let result = run_script(&rule, script);
         assert_eq!(
             result.verdict, *verdict,
-            "{verb}: {script}: {}",
+            "{condition}: {script}: {}",
             result.summary
         );
     }
 }
 
 #[test]
-fn the_wrong_message_is_named_with_the_one_that_it_contradicts() {
+fn violation_names_both_conflicting_messages() {
     let rule = "when = {type='lead', term='{term}'}; one = '{src}'; per = '{term}'";
-    let result = judge(
+    let result = run_script(
         rule,
         "n0>n1 lead term=1; n1>n0 lead term=2; n2>n0 lead term=1.0",
     );
@@ -122,13 +127,13 @@ fn the_wrong_message_is_named_with_the_one_that_it_contradicts() {
     );
     assert_eq!(result.anomalies[0].messages, [0, 2]);
     assert_eq!(
-        judge(rule, "n0>n1 led term=1").summary,
+        run_script(rule, "n0>n1 led term=1").summary,
         r#"Not tested: no node sent {"type":"lead","term":"{term}"}. Message types seen: led."#
     );
 }
 
 #[test]
-fn values_rise_along_happened_before() {
+fn rises_follows_happened_before() {
     assert_verdicts(
         "rises = '{x}'",
         &[
@@ -143,8 +148,8 @@ fn values_rise_along_happened_before() {
 }
 
 #[test]
-fn a_node_is_accused_only_of_what_it_has_read() {
-    for (verb, kind) in [("lamport = '{x}'", "a"), ("never_after = B", "b")] {
+fn unread_messages_do_not_cause_violations() {
+    for (condition, kind) in [("lamport = '{x}'", "a"), ("never_after = B", "b")] {
         for (script, verdict) in [
             ("n0>n1 ? x=1; wait 60; n1>n0 a x=1", Invalid),
             ("n0>n1 ? x=1; n1>n0 a x=1 re=0", Invalid),
@@ -156,7 +161,7 @@ fn a_node_is_accused_only_of_what_it_has_read() {
             ),
             ("n0>n1 ? x=1; kill n1; wait 900; n1>n0 a x=1", Valid),
         ] {
-            assert_verdicts(verb, &[(&script.replace('?', kind), verdict)]);
+            assert_verdicts(condition, &[(&script.replace('?', kind), verdict)]);
         }
     }
     assert_verdicts(
@@ -166,7 +171,7 @@ fn a_node_is_accused_only_of_what_it_has_read() {
 }
 
 #[test]
-fn quorums_count_nodes_and_texts_keep_numbers() {
+fn needs_counts_distinct_nodes_and_matches_embedded_numbers() {
     assert_verdicts(
         "needs = B; by = 'all'",
         &[
@@ -191,7 +196,7 @@ fn quorums_count_nodes_and_texts_keep_numbers() {
 }
 
 #[test]
-fn counts_and_sums_have_bounds() {
+fn at_most_limits_counts_and_sums() {
     assert_verdicts(
         "at_most = 1; per = '{x}'",
         &[
@@ -219,13 +224,13 @@ fn counts_and_sums_have_bounds() {
         ],
     );
     assert_eq!(
-        judge("when = {type='a'}; at_most = 0", "n0>c1 b").verdict,
+        run_script("when = {type='a'}; at_most = 0", "n0>c1 b").verdict,
         Valid
     );
 }
 
 #[test]
-fn responses_are_owed_but_faults_excuse() {
+fn leads_to_requires_follow_up_unless_fault_is_active() {
     assert_verdicts(
         "leads_to = B; within_s = 1",
         &[
@@ -246,9 +251,9 @@ fn responses_are_owed_but_faults_excuse() {
 }
 
 proptest! {
-    /// The oracle passes a token along with every message.
+    /// The reference model propagates a taint flag along every delivered message.
     #[test]
-    fn needs_holds_exactly_if_a_chain_of_messages_can_have_told(
+    fn needs_holds_iff_causal_chain_exists(
         steps in prop::collection::vec((0..3usize, 0..3usize, 0..9usize), 0..25),
     ) {
         let (mut script, mut knows, mut sent) = (Vec::new(), [false; 3], Vec::new());

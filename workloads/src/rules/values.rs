@@ -7,23 +7,29 @@ use protocol::number;
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
-use super::context::Context;
-use super::message::{Message, Participant, Sent};
-use super::property::{Groups, Property, Tally};
-use crate::pattern::{Name, order};
+use super::context::RuleContext;
+use super::message::{Message, MessageMeta, ParticipantId};
+use super::property::{GroupMap, Property, RuleStatus};
+use crate::pattern::{VarName, compare_values};
 
-/// Agreement: by group, the first value.
-pub(super) struct One(pub(super) Name, pub(super) Groups<Option<(Sent, Value)>>);
+/// Checks a `one` rule by comparing each value with the first one in its group.
+pub(super) struct SameValue(
+    pub(super) VarName,
+    pub(super) GroupMap<Option<(MessageMeta, Value)>>,
+);
 
-impl Property for One {
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
+impl Property for SameValue {
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
         let (name, sent) = (self.0, &message.sent);
-        tally.when(message, context, |tally, facts| {
-            let (value, group) = (facts.value(name), self.1.of(0, &tally.rule.per, facts));
+        status.for_each_trigger(message, context, |status, bindings| {
+            let (value, group) = (
+                bindings.get_or_null(name),
+                self.1.get_or_insert(0, &status.rule.per, bindings),
+            );
             let (first, agreed) = &*group.get_or_insert_with(|| (*sent, value.clone()));
-            if !number::same(agreed, value) {
-                tally.broken(context, sent.src, [first, sent], |rule| {
-                    let (group, other) = (rule.group(facts), &context.names[first.src]);
+            if !number::json_eq(agreed, value) {
+                status.record_violation(context, sent.src, [first, sent], |rule| {
+                    let (group, other) = (rule.format_group(bindings), &context.names[first.src]);
                     format!("sent {name} {value}{group}, but {other} had sent {agreed}")
                 });
             }
@@ -31,41 +37,50 @@ impl Property for One {
     }
 }
 
-/// Monotonicity. Concurrent messages of different nodes are not compared.
-pub(super) struct Rises {
-    pub(super) variable: Name,
+/// Checks a `rises` or `never_falls` rule. Concurrent messages from different nodes are not
+/// compared.
+pub(super) struct Monotonic {
+    pub(super) variable: VarName,
     pub(super) strictly: bool,
-    /// By group: the last values of each sender.
-    pub(super) last: Groups<Vec<Recent>>,
+    /// The recent values of each sender, by group.
+    pub(super) last: GroupMap<Vec<RecentValues>>,
 }
 
-type Recent = VecDeque<(Sent, Value)>;
+type RecentValues = VecDeque<(MessageMeta, Value)>;
 
-/// Number of values of one sender that are kept, where others may not know of the newest.
+/// The number of values to keep per sender. Older values matter because other nodes may not have
+/// seen the newest.
 const MAX_RECENT: usize = 64;
 
-impl Property for Rises {
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
+impl Property for Monotonic {
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
         let (name, sent) = (self.variable, &message.sent);
-        // What one client was told before another one asked is before, too.
-        let asked = sent.request.filter(|_| !context.is_node(sent.dest));
-        let precedes = |(earlier, _): &&(Sent, Value)| {
-            let was_told = !context.is_node(earlier.dest) && asked > Some(earlier.id);
-            was_told || context.read.precedes(earlier, sent.src)
+        // Real-time order also counts: a response to one client precedes any later client request.
+        let client_request = sent.request.filter(|_| !context.is_node(sent.dest));
+        let precedes = |(earlier, _): &&(MessageMeta, Value)| {
+            let precedes_request =
+                !context.is_node(earlier.dest) && client_request > Some(earlier.id);
+            precedes_request || context.read_clocks.precedes(earlier, sent.src)
         };
-        tally.when(message, context, |tally, facts| {
-            let (value, group) = (facts.value(name), self.last.of(0, &tally.rule.per, facts));
+        status.for_each_trigger(message, context, |status, bindings| {
+            let (value, group) = (
+                bindings.get_or_null(name),
+                self.last.get_or_insert(0, &status.rule.per, bindings),
+            );
             let mut before = group
                 .iter()
                 .filter_map(|recent| recent.iter().rfind(precedes));
-            let wrong = before.find(|(_, before)| match order(value, before) {
+            let conflict = before.find(|(_, before)| match compare_values(value, before) {
                 Some(Greater) => false,
                 Some(Equal) => self.strictly,
                 _ => true,
             });
-            if let Some((earlier, before)) = wrong {
-                tally.broken(context, sent.src, [earlier, sent], |rule| {
-                    format!("sent {name} {value} after {before}{}", rule.group(facts))
+            if let Some((earlier, before)) = conflict {
+                status.record_violation(context, sent.src, [earlier, sent], |rule| {
+                    format!(
+                        "sent {name} {value} after {before}{}",
+                        rule.format_group(bindings)
+                    )
                 });
             }
             let kept = if group.len() == 1 { 1 } else { MAX_RECENT };
@@ -80,23 +95,27 @@ impl Property for Rises {
     }
 }
 
-/// The clock condition: by node, the times that it received.
-pub(super) struct Lamport(pub(super) Name, pub(super) FxHashMap<Participant, Received>);
+/// Checks Lamport's clock condition by tracking the timestamps that each node has received.
+pub(super) struct Lamport(
+    pub(super) VarName,
+    pub(super) FxHashMap<ParticipantId, ReceivedTimestamps>,
+);
 
+/// The timestamps that were delivered to one node.
 #[derive(Default)]
-pub(super) struct Received {
-    unread: Recent,
-    greatest: Option<(Sent, Value)>,
+pub(super) struct ReceivedTimestamps {
+    unread: RecentValues,
+    greatest: Option<(MessageMeta, Value)>,
 }
 
-impl Received {
-    fn read(&mut self, until_ns: u64) {
+impl ReceivedTimestamps {
+    fn mark_read(&mut self, until_ns: u64) {
         while let Some(read) = self
             .unread
             .pop_front_if(|(sent, _)| sent.time_ns < until_ns)
         {
             let greatest = self.greatest.as_ref();
-            if greatest.is_none_or(|(_, time)| order(&read.1, time) == Some(Greater)) {
+            if greatest.is_none_or(|(_, time)| compare_values(&read.1, time) == Some(Greater)) {
                 self.greatest = Some(read);
             }
         }
@@ -104,38 +123,48 @@ impl Received {
 }
 
 impl Property for Lamport {
-    fn sent(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
+    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
         let (name, sent) = (self.0, &message.sent);
-        tally.when(message, context, |tally, facts| {
-            let (time, received) = (facts.value(name), self.1.entry(sent.src).or_default());
-            received.read(context.read_until_ns(sent.src));
-            // An answer shows that its request was read.
+        status.for_each_trigger(message, context, |status, bindings| {
+            let (time, received) = (
+                bindings.get_or_null(name),
+                self.1.entry(sent.src).or_default(),
+            );
+            received.mark_read(context.read_horizon_ns(sent.src));
+            // A response proves that its request was read.
             let request = |id| received.unread.iter().rfind(|(other, _)| other.id == id);
             let mut read = received
                 .greatest
                 .iter()
                 .chain(sent.request.and_then(request));
-            if let Some((earlier, heard)) =
-                read.find(|(_, heard)| order(time, heard) != Some(Greater))
+            if let Some((earlier, received_time)) =
+                read.find(|(_, received_time)| compare_values(time, received_time) != Some(Greater))
             {
-                tally.broken(context, sent.src, [earlier, sent], |_| {
-                    format!("sent {name} {time} after receiving {heard}")
+                status.record_violation(context, sent.src, [earlier, sent], |_| {
+                    format!("sent {name} {time} after receiving {received_time}")
                 });
             }
         });
     }
 
-    fn delivered(&mut self, message: &Message<'_>, context: &Context, tally: &mut Tally) {
+    fn on_deliver(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus,
+    ) {
         let received = self.1.entry(message.sent.dest).or_default();
-        received.read(context.read_until_ns(message.sent.dest));
-        tally.rule.facts(&tally.rule.when, message, |_, facts| {
-            received
-                .unread
-                .push_back((message.sent, facts.value(self.0).clone()));
-        });
+        received.mark_read(context.read_horizon_ns(message.sent.dest));
+        status
+            .rule
+            .for_each_match(&status.rule.when, message, |_, bindings| {
+                received
+                    .unread
+                    .push_back((message.sent, bindings.get_or_null(self.0).clone()));
+            });
     }
 
-    fn killed(&mut self, node: Participant) {
+    fn on_kill(&mut self, node: ParticipantId) {
         self.1.remove(&node);
     }
 }

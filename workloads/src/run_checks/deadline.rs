@@ -1,21 +1,21 @@
-//! Names the recovery deadline in failures that outlasted it.
+//! Mentions the recovery deadline in failures that persisted beyond it.
 
 use checker::run::CheckResult;
 
 use crate::Event;
 use crate::options::RunOptions;
 
-/// Finds the final operations that were invoked after the whole recovery time.
+/// Tracks the first final operation that was invoked after the recovery period had elapsed.
 #[derive(Debug)]
-pub(super) struct Deadline {
+pub(super) struct RecoveryDeadline {
     recovery_s: f64,
-    /// The time of the last fault, or of the last operation before the final ones.
+    /// The time of the last fault event or the last completion of a non-final operation.
     quiet_since_ns: u64,
     /// The index of the first operation after the deadline.
     first_late_op: Option<u64>,
 }
 
-impl Deadline {
+impl RecoveryDeadline {
     pub(super) fn new(options: &RunOptions) -> Self {
         Self {
             recovery_s: options.recovery,
@@ -38,16 +38,17 @@ impl Deadline {
         }
     }
 
-    /// Adds the deadline to a check whose first anomaly involves an operation after it.
+    /// Appends the recovery period to the summary of `check` if its first anomaly involves an
+    /// operation invoked after the deadline.
     pub(super) fn explain(&self, check: &mut CheckResult) {
         let is_late = |op: &u64| self.first_late_op.is_some_and(|first| *op >= first);
         let first = check.anomalies.first();
         if first.is_some_and(|anomaly| anomaly.ops.iter().any(is_late)) {
-            let sentence = format!(
+            let note = format!(
                 "The nodes had {} s to recover (--recovery).",
                 self.recovery_s
             );
-            check.extend_summary(0, &sentence);
+            check.extend_summary(0, &note);
         }
     }
 }

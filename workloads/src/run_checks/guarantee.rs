@@ -1,5 +1,5 @@
-//! Judges the history of a run by what its workload guarantees, as `splitbrain check` judges a
-//! file.
+//! Checks the history of a run against the workload's guarantee, as `splitbrain check` does for a
+//! history file.
 
 use std::borrow::Cow;
 
@@ -10,62 +10,67 @@ use checker::{Budget, Guarantee, Level, Settings, Verdict};
 use crate::maelstrom;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
-use crate::workload::Guaranteed;
+use crate::workload::GuaranteeSpec;
 
-/// Maximum number of steps for a judgement, which takes a few seconds. Unlike a limit of time it
-/// ends the same run at the same point on every machine.
+/// Maximum number of steps for one check, which corresponds to a few seconds. Unlike a time limit,
+/// a step limit gives the same result on every machine.
 pub(crate) const MAX_STEPS: u64 = 1_000_000_000;
-/// A history is judged early when it has this number of operations, and again when it has grown by
-/// an eighth, so that all judgements take at most nine times as long as the last one.
-const FIRST: usize = 16;
+/// Number of operations at which the history is first checked during the run. It is rechecked
+/// whenever it has grown by an eighth, so for a linear-time checker all checks together take at
+/// most nine times as long as the last.
+const FIRST_CHECK_OPS: usize = 16;
 
-/// Records the history of a run.
+/// Records the history of a run and checks it against a guarantee.
 pub(crate) struct GuaranteeMonitor {
     name: &'static str,
     guarantee: Guarantee,
-    /// Further levels that must hold too.
-    also: Vec<Level>,
+    /// Additional consistency levels that must hold.
+    extra_levels: Vec<Level>,
     settings: Settings,
-    /// By function in the history: that of the model. Other operations are left out.
+    /// Pairs of a function name in the history and the model's name for it. Operations with other
+    /// functions are not checked.
     functions: Vec<(&'static str, &'static str)>,
     history: HistoryBuilder,
-    /// By operation: its position, and the messages of its request and its answer.
+    /// The invocation index of each operation, with the message IDs of its request and response.
     messages: Vec<(u64, [Option<u64>; 2])>,
-    /// Number of operations at which it is judged early, if a violation ends the run.
-    due: Option<usize>,
+    /// The number of operations at which the next early check runs. `None` unless a violation stops
+    /// the run.
+    next_check_ops: Option<usize>,
     is_violated: bool,
-    is_of_maelstrom: bool,
+    is_maelstrom_workload: bool,
 }
 
 impl GuaranteeMonitor {
     pub(super) fn new(
         name: &'static str,
-        what: &Guaranteed,
+        spec: &GuaranteeSpec,
         options: &RunOptions,
-        is_of_maelstrom: bool,
+        is_maelstrom_workload: bool,
     ) -> Self {
-        let Guarantee { model, level } = what.guarantee;
-        let asked = options.consistency_models.iter();
-        let asked = asked.filter(|_| model.is_transactional());
-        let mut levels = asked.flat_map(|all| all.levels().iter().copied().map(Level::Isolation));
+        let Guarantee { model, level } = spec.guarantee;
+        let requested = options.consistency_models.iter();
+        let requested = requested.filter(|_| model.is_transactional());
+        let mut levels =
+            requested.flat_map(|all| all.levels().iter().copied().map(Level::Isolation));
         let level = levels.next().unwrap_or(level);
         let mut history = HistoryBuilder::default();
         Self {
             name,
             guarantee: Guarantee { model, level },
-            also: levels.collect(),
-            settings: what.settings(history.values()),
-            functions: what.functions.clone(),
+            extra_levels: levels.collect(),
+            settings: spec.settings(history.values_mut()),
+            functions: spec.functions.clone(),
             history,
             messages: Vec::new(),
-            due: options.stop_on_violation.then_some(FIRST),
+            next_check_ops: options.stop_on_violation.then_some(FIRST_CHECK_OPS),
             is_violated: false,
-            is_of_maelstrom,
+            is_maelstrom_workload,
         }
     }
 
-    /// An invocation by the name of the model's function, if it is to be judged.
-    fn translated<'a>(&self, op: &'a Invocation) -> Option<Cow<'a, Invocation>> {
+    /// Returns the invocation with its function renamed for the model, or `None` if the function is
+    /// not checked.
+    fn translate<'a>(&self, op: &'a Invocation) -> Option<Cow<'a, Invocation>> {
         let found = self.functions.iter().find(|(name, _)| *name == op.f);
         match found {
             Some((name, function)) if name != function => Some(Cow::Owned(Invocation {
@@ -76,20 +81,23 @@ impl GuaranteeMonitor {
         }
     }
 
-    /// The first of the worst results.
-    fn judge(&self) -> CheckResult {
-        let others = self.also.iter().map(|level| self.judge_at(*level));
-        others.fold(self.judge_at(self.guarantee.level), |worst, other| {
+    /// Checks every level and returns the first result with the worst verdict.
+    fn check(&self) -> CheckResult {
+        let others = self
+            .extra_levels
+            .iter()
+            .map(|level| self.check_level(*level));
+        others.fold(self.check_level(self.guarantee.level), |worst, other| {
             std::cmp::max_by_key(other, worst, |result| result.verdict)
         })
     }
 
-    fn judge_at(&self, level: Level) -> CheckResult {
-        let (history, model) = (self.history.so_far(), self.guarantee.model);
+    fn check_level(&self, level: Level) -> CheckResult {
+        let (history, model) = (self.history.history(), self.guarantee.model);
         let guarantee = Guarantee { model, level };
-        let judge = |budget: &Budget<'_>| guarantee.judge(&self.settings, history, budget);
-        match Budget::AMPLE.share(MAX_STEPS, judge) {
-            Ok(judgement) => judgement.into_check(self.name, history),
+        let check = |budget: &Budget<'_>| guarantee.check(&self.settings, history, budget);
+        match Budget::DEFAULT.with_step_limit(MAX_STEPS, check) {
+            Ok(report) => report.into_check_result(self.name, history),
             Err(error) => CheckResult::unknown(self.name, error.to_string()),
         }
     }
@@ -101,26 +109,26 @@ impl Monitor for GuaranteeMonitor {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        let Some(translated) = self.translated(op) else {
+        let Some(translated) = self.translate(op) else {
             return;
         };
-        let taken = self.history.invoke(&translated);
-        taken.expect("a process has one pending operation");
+        let result = self.history.invoke(&translated);
+        result.expect("a process has one pending operation");
         self.messages.push((op.index, [op.message, None]));
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let Some(invocation) = self.translated(&op.invocation) else {
+        let Some(invocation) = self.translate(&op.invocation) else {
             return;
         };
-        let taken = match invocation {
+        let result = match invocation {
             Cow::Borrowed(_) => self.history.complete(op),
             Cow::Owned(invocation) => self.history.complete(&Operation {
                 invocation,
                 completion: op.completion.clone(),
             }),
         };
-        taken.expect("a completion follows its invocation");
+        result.expect("a completion follows its invocation");
         let index = op.invocation.index;
         if let Ok(at) = self
             .messages
@@ -129,10 +137,11 @@ impl Monitor for GuaranteeMonitor {
             self.messages[at].1[1] = op.completion.message;
         }
         let count = self.messages.len();
-        // Final reads are repeated, so that early ones prove nothing.
-        if !op.invocation.is_final && self.due.is_some_and(|due| count >= due) {
-            self.due = Some(count + count / 8);
-            self.is_violated |= self.judge().verdict == Verdict::Invalid;
+        // Final reads are retried until the nodes converge, so an early mismatch is not a
+        // violation.
+        if !op.invocation.is_final && self.next_check_ops.is_some_and(|due| count >= due) {
+            self.next_check_ops = Some(count + count / 8);
+            self.is_violated |= self.check().verdict == Verdict::Invalid;
         }
     }
 
@@ -142,16 +151,16 @@ impl Monitor for GuaranteeMonitor {
 
     fn has_converged(&self) -> bool {
         self.guarantee
-            .has_converged(&self.settings, self.history.so_far())
+            .has_converged(&self.settings, self.history.history())
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut result = self.judge();
-        if self.is_of_maelstrom && result.verdict == Verdict::Invalid {
-            let history = self.history.so_far();
-            let why = maelstrom::passes_history(self.guarantee, &self.settings, history);
-            let figure = why.map(|why| (maelstrom::PASSES.to_owned(), why.into()));
-            result.figures.extend(figure);
+        let mut result = self.check();
+        if self.is_maelstrom_workload && result.verdict == Verdict::Invalid {
+            let history = self.history.history();
+            let reason = maelstrom::history_pass_reason(self.guarantee, &self.settings, history);
+            let stat = reason.map(|reason| (maelstrom::PASS_REASON_KEY.to_owned(), reason.into()));
+            result.figures.extend(stat);
         }
         for anomaly in &mut result.anomalies {
             for op in &anomaly.ops {

@@ -1,4 +1,4 @@
-//! Keeps a check that panics from taking the others with it.
+//! Isolates panics in a check, so that the other checks still produce results.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -8,13 +8,13 @@ use checker::run::CheckResult;
 use crate::Event;
 use crate::monitor::Monitor;
 
-/// A check, or why it is none any more.
-pub(super) struct Guarded<R = CheckResult> {
+/// A monitor whose panics are caught. After a panic it holds the panic message instead.
+pub(super) struct PanicGuard<R = CheckResult> {
     name: &'static str,
     check: Result<Box<dyn Monitor<R>>, String>,
 }
 
-impl<R> Guarded<R> {
+impl<R> PanicGuard<R> {
     pub(super) fn new(check: Box<dyn Monitor<R>>) -> Self {
         Self {
             name: check.name(),
@@ -23,14 +23,15 @@ impl<R> Guarded<R> {
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        self.guarded(|check| check.on_event(event));
+        self.with_check(|check| check.on_event(event));
     }
 
-    pub(super) fn interrupted(&mut self) {
-        self.guarded(|check| check.interrupted());
+    pub(super) fn on_interrupt(&mut self) {
+        self.with_check(|check| check.on_interrupt());
     }
 
-    /// A check that failed has nothing to wait for.
+    /// Returns whether the check has converged. A check that panicked counts as converged, so that
+    /// the run does not wait for it.
     pub(super) fn has_converged(&self) -> bool {
         let has_converged = |check: &dyn Monitor<R>| {
             catch_unwind(AssertUnwindSafe(|| check.has_converged())).unwrap_or(true)
@@ -44,19 +45,19 @@ impl<R> Guarded<R> {
         self.check.as_ref().is_ok_and(|check| check.is_violated())
     }
 
-    fn guarded(&mut self, act: impl FnOnce(&mut dyn Monitor<R>)) {
+    fn with_check(&mut self, action: impl FnOnce(&mut dyn Monitor<R>)) {
         let Ok(check) = &mut self.check else { return };
         // A check that has panicked is never touched again, so its broken state does not matter.
-        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| act(check.as_mut()))) {
-            self.check = Err(text_of(panic.as_ref()));
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| action(check.as_mut()))) {
+            self.check = Err(panic_message(panic.as_ref()));
         }
     }
 
-    /// Its result, or an unknown one that says why there is none.
+    /// Returns the result of the check, or an `unknown` result with the panic message as the error.
     pub(super) fn finish(self) -> Result<R, CheckResult> {
         let result = self.check.and_then(|mut check| {
             catch_unwind(AssertUnwindSafe(|| check.finish()))
-                .map_err(|panic| text_of(panic.as_ref()))
+                .map_err(|panic| panic_message(panic.as_ref()))
         });
         result.map_err(|reason| {
             CheckResult::unknown(
@@ -69,7 +70,7 @@ impl<R> Guarded<R> {
     }
 }
 
-fn text_of(panic: &(dyn Any + Send)) -> String {
+fn panic_message(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str))
         .unwrap_or("no panic message")

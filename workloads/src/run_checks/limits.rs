@@ -1,6 +1,6 @@
-//! `limits`: messages per operation and latencies stay below what was allowed.
+//! The `limits` check: messages per operation and latencies must not exceed the configured limits.
 
-use checker::run::{Anomaly, CheckResult, Findings};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult};
 use serde_json::Value;
 
 use super::stats::Stats;
@@ -8,63 +8,63 @@ use crate::options::RunOptions;
 
 const NAME: &str = "limits";
 
-/// The figure in which a check reports how long its objects take to reach every node. Where a
-/// workload has it, latency limits are about that and not about how fast a node answers.
+/// The name of the statistic in which a check reports the time until a value reaches every node. If
+/// a check reports it, the latency limits apply to it instead of the operation latency.
 pub(crate) const STABLE_LATENCY_MS: &str = "stable_latency_ms";
 
-/// One limit and what was measured.
+/// A configured limit and the measured value.
 struct Limit {
     anomaly: &'static str,
-    figure: &'static str,
-    what: String,
+    stat_name: &'static str,
+    label: String,
     unit: &'static str,
     measured: Option<f64>,
     allowed: f64,
 }
 
-/// The check, if any limit was given.
+/// Checks the configured limits. Returns `None` if there are none.
 pub(super) fn check(
     options: &RunOptions,
     stats: &Stats,
     checks: &[CheckResult],
 ) -> Option<CheckResult> {
-    let limits = limits(options, stats, checks);
+    let limits = collect_limits(options, stats, checks);
     if limits.is_empty() {
         return None;
     }
-    let told: Vec<String> = limits.iter().map(Limit::describe).collect();
-    let summary = format!("{}.", told.join(". "));
-    let mut findings = Findings::new();
+    let descriptions: Vec<String> = limits.iter().map(Limit::describe).collect();
+    let summary = format!("{}.", descriptions.join(". "));
+    let mut anomalies = AnomalyCollector::new();
     for limit in limits.iter().filter(|limit| limit.is_exceeded()) {
-        findings.add(|| Anomaly::new(limit.anomaly, format!("{}.", limit.describe())));
+        anomalies.push_with(|| Anomaly::new(limit.anomaly, format!("{}.", limit.describe())));
     }
-    let broken = findings.count() > 0;
-    let mut result = findings.into_result(NAME, &summary);
-    if !broken && limits.iter().any(|limit| limit.measured.is_none()) {
+    let is_exceeded = anomalies.count() > 0;
+    let mut result = anomalies.into_result(NAME, &summary);
+    if !is_exceeded && limits.iter().any(|limit| limit.measured.is_none()) {
         result = CheckResult::unknown(NAME, summary);
     }
     for limit in limits {
         if let Some(measured) = limit.measured {
-            result = result.with_figure(limit.figure, measured);
+            result = result.with_stat(limit.stat_name, measured);
         }
     }
     Some(result)
 }
 
-fn limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Limit> {
-    let (latency_of, median, max) = latency(stats, checks);
+fn collect_limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Limit> {
+    let (latency_label, median, max) = latency(stats, checks);
     let mut limits = Vec::new();
     if let Some(allowed) = options.max_msgs_per_op {
         limits.push(Limit {
             anomaly: "too-many-messages",
-            figure: "messages_per_op",
-            what: "Inter-node messages per operation".to_owned(),
+            stat_name: "messages_per_op",
+            label: "Inter-node messages per operation".to_owned(),
             unit: "",
             measured: (stats.ops.invoked > 0).then_some(stats.messages.per_op),
             allowed,
         });
     }
-    for (allowed, which, figure, measured) in [
+    for (allowed, statistic, stat_name, measured) in [
         (
             options.max_latency_median,
             "Median",
@@ -75,8 +75,8 @@ fn limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Li
     ] {
         limits.extend(allowed.map(|allowed| Limit {
             anomaly: "too-slow",
-            figure,
-            what: format!("{which} {latency_of}"),
+            stat_name,
+            label: format!("{statistic} {latency_label}"),
             unit: " ms",
             measured,
             allowed,
@@ -85,7 +85,8 @@ fn limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Li
     limits
 }
 
-/// Which latency is limited, its median and its greatest value in milliseconds.
+/// Returns the label of the latency that the limits apply to, with its median and maximum in
+/// milliseconds.
 fn latency(stats: &Stats, checks: &[CheckResult]) -> (&'static str, Option<f64>, Option<f64>) {
     let stable = checks
         .iter()
@@ -94,12 +95,12 @@ fn latency(stats: &Stats, checks: &[CheckResult]) -> (&'static str, Option<f64>,
         let at = |quantile: &str| stable.get(quantile).and_then(Value::as_f64);
         return ("latency until all nodes have a value", at("p50"), at("max"));
     }
-    let any = stats.ops.ok > 0;
+    let has_samples = stats.ops.ok > 0;
     let latency = &stats.latency_ms;
     (
         "operation latency",
-        any.then_some(latency.p50),
-        any.then_some(latency.max),
+        has_samples.then_some(latency.p50),
+        has_samples.then_some(latency.max),
     )
 }
 
@@ -111,7 +112,7 @@ impl Limit {
 
     fn describe(&self) -> String {
         let Self {
-            what,
+            label: what,
             unit,
             allowed,
             ..

@@ -1,4 +1,5 @@
-//! Judges a whole run: the checks that every run has, those of its workload, and its statistics.
+//! Checks a whole run. Combines the standard checks, the workload's checks and the run's
+//! statistics.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -6,13 +7,13 @@ use checker::Verdict;
 use checker::run::CheckResult;
 
 use crate::Event;
-use crate::generator::Setup;
+use crate::generator::RunSetup;
 use crate::maelstrom;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
-use crate::problem::Judge;
+use crate::problem::ProblemCategory;
 use crate::rules::RulesMonitor;
-use crate::side_channel::{Outcome, SIDE_CHANNEL, SideChannel};
+use crate::side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 use crate::workload::{self, Workload};
 
 pub(crate) mod availability;
@@ -26,33 +27,33 @@ mod progress;
 mod stale_answers;
 mod stats;
 
-pub use stats::{Stats, StatsFold};
+pub use stats::{Stats, StatsCollector};
 
-use causes::Causes;
-use deadline::Deadline;
+use causes::CauseAnalyzer;
+use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
-use guard::Guarded;
-use stale_answers::StaleAnswers;
+use guard::PanicGuard;
+use stale_answers::StaleResponses;
 
-/// All checks of one run. A check that panics becomes `unknown`; the others go on.
+/// All checks of one run. If a check panics, its verdict becomes `unknown` and the others continue.
 pub struct RunChecks {
-    checks: Vec<Guarded>,
-    availability: Option<Guarded>,
-    rules: Guarded<Vec<CheckResult>>,
-    side_channel: Option<Guarded<Outcome>>,
-    causes: Option<Causes>,
-    stale_answers: StaleAnswers,
-    deadline: Deadline,
-    stats: StatsFold,
+    checks: Vec<PanicGuard>,
+    availability: Option<PanicGuard>,
+    rules: PanicGuard<Vec<CheckResult>>,
+    side_channel: Option<PanicGuard<SideChannelResult>>,
+    causes: Option<CauseAnalyzer>,
+    stale_answers: StaleResponses,
+    deadline: RecoveryDeadline,
+    stats: StatsCollector,
     options: RunOptions,
-    /// The name of the workload in Maelstrom, if it has one.
+    /// The name of the corresponding Maelstrom workload, if there is one.
     maelstrom: Option<&'static str>,
 }
 
-/// What is known about a run when it is over.
+/// The check results and statistics of a finished run.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Judgement {
+pub struct RunReport {
     /// The checks in a fixed order: `protocol crash progress`, the workload's own, `side-channel`,
     /// `availability` if it failed or was requested, and `limits` if any were set.
     pub checks: Vec<CheckResult>,
@@ -61,49 +62,52 @@ pub struct Judgement {
 }
 
 impl RunChecks {
-    /// The checks of a run of this workload.
+    /// Creates the checks for a run of `workload`.
     #[must_use]
-    pub fn new(workload: &Workload, setup: &Setup<'_>) -> Self {
+    pub fn new(workload: &Workload, setup: &RunSetup<'_>) -> Self {
         let options = setup.options;
         let mut checks: Vec<Box<dyn Monitor>> = vec![
-            Box::new(problems::ProblemCheck::new("protocol", Judge::Protocol)),
-            Box::new(problems::ProblemCheck::new("crash", Judge::Crash)),
-            Box::new(progress::Progress::new(workload, options)),
+            Box::new(problems::ProblemCheck::new(
+                "protocol",
+                ProblemCategory::Protocol,
+            )),
+            Box::new(problems::ProblemCheck::new("crash", ProblemCategory::Crash)),
+            Box::new(progress::ProgressCheck::new(workload, options)),
         ];
         let maelstrom = workload.base.filter(|_| maelstrom::has_workload(workload));
         let mut rules = Vec::new();
         for check in workload
             .checks
             .iter()
-            .filter(|check| options.has_check(check.name))
+            .filter(|check| options.is_check_enabled(check.name))
         {
-            match &check.judge {
-                workload::Judge::Monitor(monitor) => checks.push(monitor(setup)),
-                workload::Judge::Rule(rule) => rules.push((check.name, *rule)),
-                workload::Judge::Guarantee(what) => {
+            match &check.kind {
+                workload::CheckKind::Monitor(monitor) => checks.push(monitor(setup)),
+                workload::CheckKind::Rule(rule) => rules.push((check.name, *rule)),
+                workload::CheckKind::Guarantee(guarantee) => {
                     let monitor =
-                        GuaranteeMonitor::new(check.name, what, options, maelstrom.is_some());
+                        GuaranteeMonitor::new(check.name, guarantee, options, maelstrom.is_some());
                     checks.push(Box::new(monitor));
                 }
             }
         }
         Self {
-            checks: checks.into_iter().map(Guarded::new).collect(),
-            availability: availability::monitor(workload, options).map(Guarded::new),
-            rules: Guarded::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
-            side_channel: SideChannel::new(workload, setup.node_ids)
-                .filter(|_| options.has_check(SIDE_CHANNEL))
-                .map(|monitor| Guarded::new(Box::new(monitor))),
-            causes: Causes::new(workload, setup),
-            stale_answers: StaleAnswers::default(),
-            deadline: Deadline::new(options),
-            stats: StatsFold::default(),
+            checks: checks.into_iter().map(PanicGuard::new).collect(),
+            availability: availability::new_monitor(workload, options).map(PanicGuard::new),
+            rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, setup.node_ids))),
+            side_channel: SideChannelMonitor::new(workload, setup.node_ids)
+                .filter(|_| options.is_check_enabled(SIDE_CHANNEL))
+                .map(|monitor| PanicGuard::new(Box::new(monitor))),
+            causes: CauseAnalyzer::new(workload, setup),
+            stale_answers: StaleResponses::default(),
+            deadline: RecoveryDeadline::new(options),
+            stats: StatsCollector::default(),
             options: options.clone(),
             maelstrom,
         }
     }
 
-    /// Something happened.
+    /// Passes the next event to all checks.
     pub fn on_event(&mut self, event: &Event) {
         self.stats.on_event(event);
         self.stale_answers.on_event(event);
@@ -120,60 +124,60 @@ impl RunChecks {
         }
     }
 
-    /// Whether a check is already sure of a violation. Whether Maelstrom passes a run is known only
-    /// at its end.
+    /// Returns whether a violation is already certain. Always false for a Maelstrom workload in
+    /// lenient mode, because Maelstrom's verdict is only known at the end.
     #[must_use]
     pub fn is_violated(&self) -> bool {
         if self.options.lenient && self.maelstrom.is_some() {
             return false;
         }
-        self.checks.iter().any(Guarded::is_violated)
+        self.checks.iter().any(PanicGuard::is_violated)
             || self.rules.is_violated()
-            || self.side_channel.iter().any(Guarded::is_violated)
+            || self.side_channel.iter().any(PanicGuard::is_violated)
     }
 
-    /// Whether more time would not change any result: see [`Monitor::has_converged`].
+    /// Returns whether waiting longer would leave all results unchanged. See
+    /// [`Monitor::has_converged`].
     #[must_use]
     pub fn has_converged(&self) -> bool {
-        self.checks.iter().all(Guarded::has_converged)
+        self.checks.iter().all(PanicGuard::has_converged)
     }
 
-    /// Whether a rule still waits for a message.
+    /// Returns whether a rule is still waiting for a required message.
     #[must_use]
-    pub fn awaits_message(&self) -> bool {
+    pub fn is_awaiting_message(&self) -> bool {
         !self.rules.has_converged()
     }
 
-    /// The run ends before its time; call it before [`Self::finish`].
-    pub fn interrupted(&mut self) {
-        self.rules.interrupted();
+    /// Notifies the checks that the run was stopped early. Call this before [`Self::finish`].
+    pub fn on_interrupt(&mut self) {
+        self.rules.on_interrupt();
         for check in self.checks.iter_mut().chain(&mut self.availability) {
-            check.interrupted();
+            check.on_interrupt();
         }
     }
 
-    /// The run is over.
+    /// Finishes all checks and returns their results.
     #[must_use]
-    pub fn finish(self) -> Judgement {
+    pub fn finish(self) -> RunReport {
         let stats = self.stats.finish();
-        let finish = |check: Guarded| check.finish().unwrap_or_else(|unknown| unknown);
+        let finish = |check: PanicGuard| check.finish().unwrap_or_else(|unknown| unknown);
         let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
         checks.extend(self.rules.finish().unwrap_or_else(|unknown| vec![unknown]));
         let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
-        let is_right = self.options.without.is_empty() && checks.iter().all(is_valid);
-        checks.extend(
-            self.side_channel
-                .and_then(|monitor| match monitor.finish() {
-                    Ok(found) => (found.is_certain || is_right || is_valid(&found.result))
-                        .then_some(found.result),
-                    Err(unknown) => Some(unknown),
-                }),
-        );
+        let all_passed = self.options.without.is_empty() && checks.iter().all(is_valid);
+        checks.extend(self.side_channel.and_then(|monitor| {
+            match monitor.finish() {
+                Ok(outcome) => (outcome.is_certain || all_passed || is_valid(&outcome.result))
+                    .then_some(outcome.result),
+                Err(unknown) => Some(unknown),
+            }
+        }));
         if let Some(causes) = &self.causes {
-            // A bug in an explanation must not cost the verdict.
+            // A panic while explaining an anomaly must not lose the verdict.
             let _ = catch_unwind(AssertUnwindSafe(|| causes.explain(&mut checks)));
         }
-        // The first three are about the wire, where a stale answer explains nothing.
+        // Skip `protocol`, `crash` and `progress`, whose failures a stale response cannot explain.
         for check in &mut checks[3..] {
             self.stale_answers.explain(check);
         }
@@ -185,11 +189,11 @@ impl RunChecks {
         checks.extend(availability.filter(|check| is_requested || !is_valid(check)));
         checks.extend(limits::check(&self.options, &stats, &checks));
         if let Some(workload) = self.maelstrom {
-            maelstrom::compare(&mut checks, workload, self.options.lenient, &stats);
+            maelstrom::apply_rules(&mut checks, workload, self.options.lenient, &stats);
         }
         // A skipped `progress` check still reports a run that tested nothing.
-        checks.retain(|check| self.options.has_check(&check.name) || !is_valid(check));
-        Judgement { checks, stats }
+        checks.retain(|check| self.options.is_check_enabled(&check.name) || !is_valid(check));
+        RunReport { checks, stats }
     }
 }
 

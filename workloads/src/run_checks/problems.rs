@@ -1,43 +1,45 @@
-//! `protocol` and `crash`: what nodes did wrong on the wire, and how they ended.
+//! The `protocol` and `crash` checks, which report protocol violations and unexpected node exits.
 
 use std::collections::BTreeMap;
 
-use checker::run::{Anomaly, CheckResult, Findings, display_text};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, display_text};
 
 use crate::Event;
 use crate::event::{NodeEvent, NodeEventKind, ProblemEvent};
 use crate::monitor::Monitor;
-use crate::problem::{Judge, Problem};
+use crate::problem::{Problem, ProblemCategory};
 
-/// Maximum number of messages and operations that are evidence of one problem.
-const EVIDENCE_MAX: usize = 5;
+/// Maximum number of messages, and of operations, that are kept as evidence for one problem.
+const MAX_EVIDENCE: usize = 5;
 
-/// The problems of one judge; those of one kind and node are reported once.
+/// Collects the problems of one category. Problems of the same kind on the same node are reported
+/// once.
 #[derive(Debug)]
 pub(super) struct ProblemLog {
-    judge: Judge,
-    first_of: BTreeMap<(Problem, String), usize>,
-    reported: Vec<Reported>,
+    category: ProblemCategory,
+    group_indices: BTreeMap<(Problem, String), usize>,
+    groups: Vec<ProblemGroup>,
 }
 
+/// The problems of one kind on one node.
 #[derive(Debug)]
-struct Reported {
+struct ProblemGroup {
     anomaly: Anomaly,
-    more: u64,
+    repeats: u64,
 }
 
 impl ProblemLog {
-    pub(super) fn new(judge: Judge) -> Self {
+    pub(super) fn new(category: ProblemCategory) -> Self {
         Self {
-            judge,
-            first_of: BTreeMap::new(),
-            reported: Vec::new(),
+            category,
+            group_indices: BTreeMap::new(),
+            groups: Vec::new(),
         }
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        if let Some((node, problem)) = problem_in(event)
-            && problem.problem.def().judge == self.judge
+        if let Some((node, problem)) = as_problem(event)
+            && problem.problem.def().category == self.category
         {
             self.add(&node.node, problem);
         }
@@ -45,57 +47,60 @@ impl ProblemLog {
 
     fn add(&mut self, node: &str, event: &ProblemEvent) {
         let key = (event.problem, node.to_owned());
-        let told = match self.first_of.get(&key) {
+        let group = match self.group_indices.get(&key) {
             Some(position) => {
-                let told = &mut self.reported[*position];
-                told.more += 1;
-                told
+                let group = &mut self.groups[*position];
+                group.repeats += 1;
+                group
             }
             None => {
-                self.first_of.insert(key, self.reported.len());
-                let mut anomaly = Anomaly::new(event.problem.def().name, sentence(event));
+                self.group_indices.insert(key, self.groups.len());
+                let mut anomaly = Anomaly::new(event.problem.def().name, describe(event));
                 anomaly.nodes.push(node.to_owned());
-                self.reported.push(Reported { anomaly, more: 0 });
-                let last = self.reported.len() - 1;
-                &mut self.reported[last]
+                self.groups.push(ProblemGroup {
+                    anomaly,
+                    repeats: 0,
+                });
+                let last = self.groups.len() - 1;
+                &mut self.groups[last]
             }
         };
-        let Anomaly { messages, ops, .. } = &mut told.anomaly;
-        messages.extend(event.message.filter(|_| messages.len() < EVIDENCE_MAX));
-        ops.extend(event.op.filter(|_| ops.len() < EVIDENCE_MAX));
+        let Anomaly { messages, ops, .. } = &mut group.anomaly;
+        messages.extend(event.message.filter(|_| messages.len() < MAX_EVIDENCE));
+        ops.extend(event.op.filter(|_| ops.len() < MAX_EVIDENCE));
     }
 
-    /// What was found, in the order in which it first happened.
-    pub(super) fn take(&mut self) -> Findings {
-        let mut findings = Findings::new();
-        for told in self.reported.drain(..) {
-            findings.note(told.into_anomaly());
+    /// Removes and returns the anomalies, in order of first occurrence.
+    pub(super) fn take_anomalies(&mut self) -> AnomalyCollector {
+        let mut anomalies = AnomalyCollector::new();
+        for group in self.groups.drain(..) {
+            anomalies.push(group.into_anomaly());
         }
-        findings
+        anomalies
     }
 }
 
-impl Reported {
+impl ProblemGroup {
     fn into_anomaly(self) -> Anomaly {
         let mut anomaly = self.anomaly;
-        if self.more > 0 {
-            anomaly.summary += &format!(" ({} more like this)", self.more);
+        if self.repeats > 0 {
+            anomaly.summary += &format!(" ({} more like this)", self.repeats);
         }
         anomaly
     }
 }
 
-/// What happened, and what to do about it.
-fn sentence(event: &ProblemEvent) -> String {
-    let what = display_text(&event.what);
+/// Returns the description of the problem, followed by the hint if there is one.
+fn describe(event: &ProblemEvent) -> String {
+    let description = display_text(&event.description);
     if event.hint.is_empty() {
-        what.into_owned()
+        description.into_owned()
     } else {
-        format!("{what} {}", display_text(&event.hint))
+        format!("{description} {}", display_text(&event.hint))
     }
 }
 
-fn problem_in(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
+fn as_problem(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
     match event {
         Event::Node(node) => match &node.kind {
             NodeEventKind::Problem(problem) => Some((node, problem)),
@@ -105,27 +110,27 @@ fn problem_in(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
     }
 }
 
-/// `protocol` or `crash`.
+/// The monitor for the `protocol` or `crash` check.
 #[derive(Debug)]
 pub(super) struct ProblemCheck {
     name: &'static str,
     log: ProblemLog,
-    /// How often each kind of note occurred; only kept by `protocol`.
+    /// The number of occurrences of each kind of note. Only the `protocol` check collects notes.
     notes: BTreeMap<Problem, u64>,
 }
 
 impl ProblemCheck {
-    pub(super) fn new(name: &'static str, judge: Judge) -> Self {
+    pub(super) fn new(name: &'static str, category: ProblemCategory) -> Self {
         Self {
             name,
-            log: ProblemLog::new(judge),
+            log: ProblemLog::new(category),
             notes: BTreeMap::new(),
         }
     }
 
-    fn otherwise(&self) -> String {
-        let mut text = match self.log.judge {
-            Judge::Crash => "No crashes.",
+    fn pass_summary(&self) -> String {
+        let mut text = match self.log.category {
+            ProblemCategory::Crash => "No crashes.",
             _ => "No protocol violations.",
         }
         .to_owned();
@@ -148,23 +153,27 @@ impl Monitor for ProblemCheck {
 
     fn on_event(&mut self, event: &Event) {
         self.log.on_event(event);
-        let Some((_, problem)) = problem_in(event).filter(|_| self.log.judge == Judge::Protocol)
+        let Some((_, problem)) =
+            as_problem(event).filter(|_| self.log.category == ProblemCategory::Protocol)
         else {
             return;
         };
-        if problem.problem.def().judge == Judge::Note {
+        if problem.problem.def().category == ProblemCategory::Note {
             *self.notes.entry(problem.problem).or_default() += 1;
         }
     }
 
     fn is_violated(&self) -> bool {
-        !self.log.reported.is_empty()
+        !self.log.groups.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut result = self.log.take().into_result(self.name, &self.otherwise());
+        let mut result = self
+            .log
+            .take_anomalies()
+            .into_result(self.name, &self.pass_summary());
         for (problem, count) in &self.notes {
-            result = result.with_figure(problem.def().name, *count);
+            result = result.with_stat(problem.def().name, *count);
         }
         result
     }

@@ -1,111 +1,117 @@
-//! `progress`: nodes start, answer, and go on answering after the last fault was healed.
+//! The `progress` check: nodes must start, respond, and keep responding after the last fault has
+//! healed.
 
 use std::collections::BTreeMap;
 
-use checker::run::{Anomaly, CheckResult, Findings, OpError, Operation};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, OpError, Operation};
 
 use super::problems::ProblemLog;
 use crate::Event;
-use crate::event::{MessageStep, NodeEventKind};
+use crate::event::{MessageEventKind, NodeEventKind};
 use crate::monitor::Monitor;
-use crate::operations::Required;
+use crate::operations::RequiredOp;
 use crate::options::RunOptions;
-use crate::problem::Judge;
-use crate::words::counted;
+use crate::problem::ProblemCategory;
+use crate::words::pluralize;
 use crate::workload::Workload;
 
-/// A run in which nothing was acknowledged says nothing, and never passes.
+/// The monitor for the `progress` check. A run in which no operation was acknowledged never passes,
+/// because it tested nothing.
 #[derive(Debug)]
-pub(super) struct Progress {
-    required: Vec<Required>,
+pub(super) struct ProgressCheck {
+    required: Vec<RequiredOp>,
     problems: ProblemLog,
-    /// Whether any node has answered `init`.
+    /// Whether any node has responded to `init`.
     any_ready: bool,
-    /// Whether the run was stopped from outside: then no node is to blame for what is missing.
-    cut_short: bool,
+    /// Whether the run was interrupted. Nodes are then not blamed for missing responses.
+    is_interrupted: bool,
     invoked: u64,
-    by_f: BTreeMap<String, Tally>,
-    finals: BTreeMap<String, FinalTally>,
+    by_function: BTreeMap<String, FunctionTally>,
+    final_by_node: BTreeMap<String, FinalTally>,
     /// Whether `--without progress` was given. A run that tested nothing is then `unknown`.
     is_skipped: bool,
     any_fault: bool,
-    /// Messages that nodes sent to nodes.
-    between_nodes: u64,
+    /// The number of inter-node messages sent.
+    inter_node_messages: u64,
 }
 
-/// Messages between nodes for each operation at which nodes may have no time left to answer.
-const BUSY_PER_OP: u64 = 500;
+/// The number of inter-node messages per operation from which overload is suggested as the cause of
+/// missing responses.
+const OVERLOAD_MESSAGES_PER_OP: u64 = 500;
 
-/// How the operations of one kind ended.
+/// The outcome counts for the operations of one function.
 #[derive(Debug, Default)]
-struct Tally {
-    asked: u64,
+struct FunctionTally {
+    invoked: u64,
     ok: u64,
     errors: BTreeMap<String, u64>,
     /// The first operation that was not acknowledged, as evidence.
-    first: Option<Anomaly>,
+    first_failure: Option<Anomaly>,
 }
 
-/// How a node did in the final phase.
+/// The outcome counts for one node in the final phase.
 #[derive(Debug, Default)]
 struct FinalTally {
-    asked: u64,
+    completed: u64,
     ok: u64,
-    /// By client: its last final operation, if the node did not answer it, and the error if the
-    /// node said that it cannot answer at present.
+    /// The last final operation of each client since the node last responded. Includes the error if
+    /// the node reported that it is temporarily unavailable.
     unanswered: BTreeMap<u64, (u64, Option<OpError>)>,
-    last: u64,
+    last_op: u64,
 }
 
-impl Progress {
+impl ProgressCheck {
     const NAME: &str = "progress";
 
     pub(super) fn new(workload: &Workload, options: &RunOptions) -> Self {
         Self {
-            required: workload.required(),
-            problems: ProblemLog::new(Judge::Progress),
+            required: workload.required_functions(),
+            problems: ProblemLog::new(ProblemCategory::Progress),
             any_ready: false,
-            cut_short: false,
+            is_interrupted: false,
             invoked: 0,
-            by_f: BTreeMap::new(),
-            finals: BTreeMap::new(),
-            is_skipped: !options.has_check(Self::NAME),
+            by_function: BTreeMap::new(),
+            final_by_node: BTreeMap::new(),
+            is_skipped: !options.is_check_enabled(Self::NAME),
             any_fault: false,
-            between_nodes: 0,
+            inter_node_messages: 0,
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
         let name = op.completion.error.as_ref().map(|e| e.name.as_str());
-        let tally = self.by_f.entry(op.invocation.f.clone()).or_default();
+        let tally = self.by_function.entry(op.invocation.f.clone()).or_default();
         tally.ok += u64::from(op.is_ok());
         if let Some(name) = name {
             *tally.errors.entry(name.to_owned()).or_default() += 1;
             let evidence = || Anomaly::new("no-answer", "").with_op(op);
-            tally.first.get_or_insert_with(evidence);
+            tally.first_failure.get_or_insert_with(evidence);
         }
-        // What was cut off by the end of the run was not given the time to answer.
+        // An operation that the end of the run interrupted had no time to get a response.
         if op.invocation.is_final && name != Some("interrupted") {
-            let node = self.finals.entry(op.invocation.node.clone()).or_default();
+            let node = self
+                .final_by_node
+                .entry(op.invocation.node.clone())
+                .or_default();
             node.on_complete(op);
         }
     }
 
-    /// The operations that this run cannot do without and that were never acknowledged.
-    fn never_acknowledged(&self) -> Findings {
-        let mut findings = Findings::new();
-        for Required { f, kind, .. } in &self.required {
-            let tally = self.by_f.get(*f).filter(|tally| tally.ok == 0);
-            if let Some(tally) = tally.filter(|tally| !self.faults_explain(tally)) {
-                findings.add(|| tally.no_answer(kind));
+    /// Reports the required functions for which no operation was ever acknowledged.
+    fn find_unacknowledged(&self) -> AnomalyCollector {
+        let mut anomalies = AnomalyCollector::new();
+        for RequiredOp { f, kind, .. } in &self.required {
+            let tally = self.by_function.get(*f).filter(|tally| tally.ok == 0);
+            if let Some(tally) = tally.filter(|tally| !self.is_explained_by_faults(tally)) {
+                anomalies.push_with(|| tally.to_anomaly(kind));
             }
         }
-        findings
+        anomalies
     }
 
-    /// Whether faults may be why nothing of a kind was acknowledged: a right program is unavailable
-    /// as long as they leave it no majority.
-    fn faults_explain(&self, tally: &Tally) -> bool {
+    /// Returns whether faults may explain why no operation of a function was acknowledged. A
+    /// correct program can be unavailable while faults leave it without a majority.
+    fn is_explained_by_faults(&self, tally: &FunctionTally) -> bool {
         let unavailable = [
             "timeout",
             "temporarily-unavailable",
@@ -116,29 +122,30 @@ impl Progress {
         self.any_fault && tally.ok == 0 && errors.all(|name| unavailable.contains(&name.as_str()))
     }
 
-    /// What was not tested, because faults kept it from being acknowledged.
-    fn never_available(&self) -> Option<String> {
-        let is_it = |one: &&Required| {
-            let tally = self.by_f.get(one.f);
-            tally.is_some_and(|tally| self.faults_explain(tally))
+    /// Returns a "not tested" message if faults may have prevented every acknowledgement of a
+    /// required function.
+    fn unavailable_message(&self) -> Option<String> {
+        let is_unavailable = |required: &&RequiredOp| {
+            let tally = self.by_function.get(required.f);
+            tally.is_some_and(|tally| self.is_explained_by_faults(tally))
         };
         Some(format!(
             "Not tested: no {} was ever acknowledged, possibly because of the faults. Run without \
              --nemesis to find out.",
-            self.required.iter().find(is_it)?.kind
+            self.required.iter().find(is_unavailable)?.kind
         ))
     }
 
-    /// What was not tested, because an operation that this run cannot do without was never issued.
-    /// Where something else is wrong that is its consequence; otherwise it is no node's fault.
-    fn never_asked(&self) -> Option<String> {
+    /// Returns a "not tested" message if a required function was never invoked. This is not an
+    /// anomaly: it either follows from another failure or is not caused by a node.
+    fn not_invoked_message(&self) -> Option<String> {
         if !self.any_ready && self.invoked == 0 {
             return Some("Not tested: no node became ready.".to_owned());
         }
-        let lacking = self.required.iter();
-        let mut lacking = lacking.filter(|one| !self.by_f.contains_key(one.f));
-        let kinds: Vec<&str> = lacking.clone().map(|one| one.kind).collect();
-        let why = match lacking.next()?.waits_for {
+        let missing = self.required.iter();
+        let mut missing = missing.filter(|required| !self.by_function.contains_key(required.f));
+        let kinds: Vec<&str> = missing.clone().map(|required| required.kind).collect();
+        let hint = match missing.next()?.waits_for {
             Some(name) => format!(
                 "The request needs a value for {{{name}}}, but no response \
                 provided one."
@@ -146,21 +153,21 @@ impl Progress {
             None => "Increase the rate or the time limit.".to_owned(),
         };
         Some(format!(
-            "Not tested: no {} request was ever sent. {why}",
+            "Not tested: no {} request was ever sent. {hint}",
             kinds.join(" or ")
         ))
     }
 
-    /// The nodes that did not answer in the end.
-    fn silent(&self) -> Findings {
-        let mut findings = Findings::new();
-        for (node, tally) in &self.finals {
-            if let Some((kind, text)) = tally.complaint(node) {
-                findings.add(|| {
-                    let text = format!("{text}{}.{}", self.although_healed(), self.busy());
+    /// Reports the nodes that did not respond in the final phase.
+    fn find_unresponsive(&self) -> AnomalyCollector {
+        let mut anomalies = AnomalyCollector::new();
+        for (node, tally) in &self.final_by_node {
+            if let Some((kind, text)) = tally.diagnose(node) {
+                anomalies.push_with(|| {
+                    let text = format!("{text}{}.{}", self.healed_clause(), self.overload_hint());
                     let mut anomaly = Anomaly::new(kind, text);
                     anomaly.ops = match tally.unanswered.len() {
-                        0 => vec![tally.last],
+                        0 => vec![tally.last_op],
                         _ => tally.unanswered.values().map(|(op, _)| *op).collect(),
                     };
                     anomaly.nodes.push(node.clone());
@@ -168,10 +175,10 @@ impl Progress {
                 });
             }
         }
-        findings
+        anomalies
     }
 
-    fn although_healed(&self) -> &'static str {
+    fn healed_clause(&self) -> &'static str {
         if self.any_fault {
             ", even after all faults had healed"
         } else {
@@ -179,10 +186,11 @@ impl Progress {
         }
     }
 
-    /// What may keep nodes from answering.
-    fn busy(&self) -> String {
-        let per_op = self.between_nodes / self.invoked.max(1);
-        if per_op < BUSY_PER_OP {
+    /// Returns a hint if the volume of messages may have overloaded the nodes, or else an empty
+    /// string.
+    fn overload_hint(&self) -> String {
+        let per_op = self.inter_node_messages / self.invoked.max(1);
+        if per_op < OVERLOAD_MESSAGES_PER_OP {
             return String::new();
         }
         format!(
@@ -192,8 +200,8 @@ impl Progress {
     }
 }
 
-impl Tally {
-    fn no_answer(&self, kind: &str) -> Anomaly {
+impl FunctionTally {
+    fn to_anomaly(&self, kind: &str) -> Anomaly {
         let errors: Vec<String> = self
             .errors
             .iter()
@@ -202,13 +210,13 @@ impl Tally {
         let text = format!(
             "No {kind} was ever acknowledged ({} sent: {}). Check that the program handles {kind} \
              and responds to every request.",
-            self.asked,
+            self.invoked,
             errors.join(", "),
         );
         Anomaly {
             summary: text,
             ..self
-                .first
+                .first_failure
                 .clone()
                 .unwrap_or_else(|| Anomaly::new("no-answer", ""))
         }
@@ -221,10 +229,10 @@ impl FinalTally {
             invocation,
             completion,
         } = op;
-        self.asked += 1;
-        self.last = invocation.index;
+        self.completed += 1;
+        self.last_op = invocation.index;
         self.ok += u64::from(op.is_ok());
-        if op.is_answered() {
+        if op.has_non_transient_response() {
             self.unanswered.clear();
         } else {
             let has_reply = completion.message.is_some();
@@ -234,8 +242,9 @@ impl FinalTally {
         }
     }
 
-    /// The kind of anomaly and what happened, if the node does not answer in the end.
-    fn complaint(&self, node: &str) -> Option<(&'static str, String)> {
+    /// Returns the anomaly kind and a description if the node was stuck or unresponsive in the
+    /// final phase.
+    fn diagnose(&self, node: &str) -> Option<(&'static str, String)> {
         let mut errors = self
             .unanswered
             .values()
@@ -246,23 +255,24 @@ impl FinalTally {
             } else {
                 format!(": {text:?}")
             };
-            let asked = counted(self.asked, "final request");
-            let what = format!("{node} is stuck: after {asked}, it still returned {name}{text}");
-            return Some(("stuck", what));
+            let requests = pluralize(self.completed, "final request");
+            let description =
+                format!("{node} is stuck: after {requests}, it still returned {name}{text}");
+            return Some(("stuck", description));
         }
         if self.ok == 0 {
-            let what = format!(
+            let description = format!(
                 "{node} is unresponsive: {} at the end of the run got no successful response",
-                counted(self.asked, "request")
+                pluralize(self.completed, "request")
             );
-            return Some(("no-answer", what));
+            return Some(("no-answer", description));
         }
-        let what = || format!("{node} stopped responding: its last request got no response");
-        (!self.unanswered.is_empty()).then(|| ("no-answer", what()))
+        let description = || format!("{node} stopped responding: its last request got no response");
+        (!self.unanswered.is_empty()).then(|| ("no-answer", description()))
     }
 }
 
-impl Monitor for Progress {
+impl Monitor for ProgressCheck {
     fn name(&self) -> &'static str {
         Self::NAME
     }
@@ -272,44 +282,54 @@ impl Monitor for Progress {
         match event {
             Event::Invoke(invocation) => {
                 self.invoked += 1;
-                self.by_f.entry(invocation.f.clone()).or_default().asked += 1;
+                self.by_function
+                    .entry(invocation.f.clone())
+                    .or_default()
+                    .invoked += 1;
             }
             Event::Complete(operation) => self.on_complete(operation),
             Event::Fault(_) => self.any_fault = true,
             Event::Node(node) => self.any_ready |= matches!(node.kind, NodeEventKind::Ready),
             Event::Message(message) => {
-                let sent = message.between_nodes && message.step == MessageStep::Send;
-                self.between_nodes += u64::from(sent);
+                let sent = message.is_internal && message.kind == MessageEventKind::Send;
+                self.inter_node_messages += u64::from(sent);
             }
         }
     }
 
-    fn interrupted(&mut self) {
-        self.cut_short = true;
+    fn on_interrupt(&mut self) {
+        self.is_interrupted = true;
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut findings = self.problems.take();
-        if !self.cut_short {
-            findings = findings.then(self.never_acknowledged()).then(self.silent());
+        let mut anomalies = self.problems.take_anomalies();
+        if !self.is_interrupted {
+            anomalies = anomalies
+                .chain(self.find_unacknowledged())
+                .chain(self.find_unresponsive());
         }
-        let mut doubt = match self.cut_short {
+        let mut unknown_reason = match self.is_interrupted {
             true => Some("The run was stopped before progress could be checked.".to_owned()),
-            false => self.never_asked().or_else(|| self.never_available()),
+            false => self
+                .not_invoked_message()
+                .or_else(|| self.unavailable_message()),
         };
         if self.is_skipped {
-            let lacking = self
-                .never_acknowledged()
+            let unacknowledged = self
+                .find_unacknowledged()
                 .into_result(Self::NAME, "")
                 .anomalies;
-            let lacking = lacking
+            let unacknowledged = unacknowledged
                 .first()
                 .map(|first| format!("Not tested. {}", first.summary));
-            (findings, doubt) = (Findings::new(), doubt.or(lacking));
+            (anomalies, unknown_reason) =
+                (AnomalyCollector::new(), unknown_reason.or(unacknowledged));
         }
-        match doubt {
-            Some(doubt) if findings.is_empty() => CheckResult::unknown(Self::NAME, doubt),
-            _ => findings.into_result(Self::NAME, "Every node started and kept responding."),
+        match unknown_reason {
+            Some(unknown_reason) if anomalies.is_empty() => {
+                CheckResult::unknown(Self::NAME, unknown_reason)
+            }
+            _ => anomalies.into_result(Self::NAME, "Every node started and kept responding."),
         }
     }
 }

@@ -1,52 +1,53 @@
-//! Stale answers of `seq-kv` and `lww-kv`, as the explanation of what other checks find.
+//! Uses stale responses from `seq-kv` and `lww-kv` to explain the anomalies that other checks find.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::run::{CheckResult, Operation};
-use checker::{integer, listed};
-use protocol::{BodyHead, Service};
+use checker::{format_list, json_integer};
+use protocol::{BodyHeader, Service};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
-use crate::event::{Event, MessageEvent, MessageStep, STALE};
+use crate::event::{Event, MessageEvent, MessageEventKind, STALE_PREFIX};
 
-/// A request to a service, and the stale reply to it.
-type Exchange = Arc<[MessageEvent; 2]>;
+/// A request to a service and the stale response to it.
+type StaleExchange = Arc<[MessageEvent; 2]>;
 
-/// A key of a service.
-type Key = (Arc<str>, String);
+/// The address of a service and one of its keys.
+type ServiceKey = (Arc<str>, String);
 
 /// Maximum number of stale responses kept per operation.
-const MAX_STALE: usize = 32;
+const MAX_STALE_PER_OP: usize = 32;
 /// Maximum number of stale responses listed in an explanation.
 const MAX_LISTED: usize = 4;
 
-/// Remembers for each operation the stale responses that its node had not seen corrected.
+/// Records, for each operation, the stale responses that its node had received and that no fresh
+/// response had superseded.
 #[derive(Default)]
-pub(super) struct StaleAnswers {
-    /// The request that a service is answering.
+pub(super) struct StaleResponses {
+    /// The request that a service is currently handling.
     request: Option<MessageEvent>,
-    /// By id: the replies of weak services that are in flight.
-    in_flight: FxHashMap<u64, (Key, Option<Exchange>)>,
-    nodes: FxHashMap<Arc<str>, Uncorrected>,
-    /// By operation: whether it is final, and the stale responses since its invocation, or else the
-    /// last one before it.
-    by_op: FxHashMap<u64, (bool, Vec<Exchange>)>,
+    /// The in-flight responses of weakly consistent services, keyed by message ID.
+    in_flight: FxHashMap<u64, (ServiceKey, Option<StaleExchange>)>,
+    nodes: FxHashMap<Arc<str>, StaleKeys>,
+    /// For each operation, whether it is final and the stale responses since its invocation. If
+    /// there are none, holds the last one before the invocation.
+    by_op: FxHashMap<u64, (bool, Vec<StaleExchange>)>,
 }
 
-/// The keys of which a node has last heard something stale.
+/// The keys for which the last response that a node received was stale.
 #[derive(Default)]
-struct Uncorrected {
-    ids: FxHashMap<Key, u64>,
-    by_id: BTreeMap<u64, Exchange>,
+struct StaleKeys {
+    ids: FxHashMap<ServiceKey, u64>,
+    by_id: BTreeMap<u64, StaleExchange>,
 }
 
-fn is_weak(address: &str) -> bool {
-    Service::at(address).is_some_and(Service::is_weak)
+fn is_weak_service(address: &str) -> bool {
+    Service::from_address(address).is_some_and(Service::allows_stale_reads)
 }
 
-impl StaleAnswers {
+impl StaleResponses {
     pub(super) fn on_event(&mut self, event: &Event) {
         match event {
             Event::Message(message) => _ = self.on_message(message),
@@ -61,7 +62,7 @@ impl StaleAnswers {
             return;
         };
         let newest_first = || node.by_id.values().rev();
-        let during = newest_first().take(MAX_STALE);
+        let during = newest_first().take(MAX_STALE_PER_OP);
         let during = during.take_while(|stale| stale[1].time_ns >= invocation.time_ns);
         let mut stale: Vec<_> = newest_first()
             .take(during.count().max(1))
@@ -75,21 +76,21 @@ impl StaleAnswers {
     }
 
     fn on_message(&mut self, message: &MessageEvent) -> Option<()> {
-        if is_weak(&message.dest) && message.step == MessageStep::Deliver {
+        if is_weak_service(&message.dest) && message.kind == MessageEventKind::Deliver {
             self.request = Some(message.clone());
-        } else if is_weak(&message.src) && message.step == MessageStep::Send {
+        } else if is_weak_service(&message.src) && message.kind == MessageEventKind::Send {
             let request = self.request.take()?;
             let key = (Arc::clone(&message.src), request.key());
             let is_stale = message
-                .why
+                .note
                 .as_ref()
-                .is_some_and(|why| why.starts_with(STALE));
+                .is_some_and(|reason| reason.starts_with(STALE_PREFIX));
             let stale = is_stale.then(|| Arc::new([request, message.clone()]));
             self.in_flight.insert(message.id, (key, stale));
-        } else if is_weak(&message.src) {
+        } else if is_weak_service(&message.src) {
             let (key, stale) = self.in_flight.remove(&message.id)?;
             let node = self.nodes.entry(Arc::clone(&message.dest)).or_default();
-            if message.step == MessageStep::Deliver {
+            if message.kind == MessageEventKind::Deliver {
                 node.ids.remove(&key).and_then(|id| node.by_id.remove(&id));
                 node.by_id.insert(message.id, stale?);
                 node.ids.insert(key, message.id);
@@ -100,43 +101,44 @@ impl StaleAnswers {
 
     /// Adds to each anomaly the stale responses that preceded the result of its last operation.
     pub(super) fn explain(&self, check: &mut CheckResult) {
-        for number in 0..check.anomalies.len() {
-            let last = check.anomalies[number].ops.iter().max();
+        for index in 0..check.anomalies.len() {
+            let last = check.anomalies[index].ops.iter().max();
             let Some((is_final, stale)) = last.and_then(|op| self.by_op.get(op)) else {
                 continue;
             };
             let gap = counter_gap(check, &stale[0][1].dest).filter(|_| *is_final);
-            check.extend_summary(number, &sentences(stale, gap));
+            check.extend_summary(index, &format_explanation(stale, gap));
             let ids = stale.iter().flat_map(|stale| [stale[0].id, stale[1].id]);
-            check.anomalies[number].messages.extend(ids);
+            check.anomalies[index].messages.extend(ids);
         }
     }
 }
 
-/// Returns the amount that a node's final read lacks, if the check is that of a counter.
+/// Returns the acknowledged sum minus the node's final read, or `None` if this is not a counter
+/// check.
 fn counter_gap(check: &CheckResult, node: &str) -> Option<i128> {
-    let actual = integer(check.figures.get("final_values")?.get(node)?)?;
-    integer(check.figures.get("acknowledged_sum")?)?.checked_sub(actual)
+    let actual = json_integer(check.figures.get("final_values")?.get(node)?)?;
+    json_integer(check.figures.get("acknowledged_sum")?)?.checked_sub(actual)
 }
 
-/// Returns the newest value of the key of a stale response, quoted with backticks.
-fn newest(reply: &MessageEvent) -> &str {
+/// Returns the value that the key held at the time of a stale response, in backticks.
+fn latest_value(reply: &MessageEvent) -> &str {
     reply
-        .why
+        .note
         .as_deref()
         .unwrap_or_default()
-        .trim_start_matches(STALE)
+        .trim_start_matches(STALE_PREFIX)
 }
 
 /// Returns the amount by which a stale integer was too small. A missing key counts as 0.
 fn lag(reply: &MessageEvent) -> Option<i128> {
     let body: Value = serde_json::from_str(reply.body.get()).ok()?;
-    let returned = body.get("value").map_or(Some(0), integer)?;
-    let newest: i128 = newest(reply).trim_matches('`').parse().ok()?;
+    let returned = body.get("value").map_or(Some(0), json_integer)?;
+    let newest: i128 = latest_value(reply).trim_matches('`').parse().ok()?;
     newest.checked_sub(returned)
 }
 
-fn sentences(stale: &[Exchange], gap: Option<i128>) -> String {
+fn format_explanation(stale: &[StaleExchange], gap: Option<i128>) -> String {
     let (node, service) = (&stale[0][1].dest, &stale[0][1].src);
     let mut items: Vec<String> = stale.iter().take(MAX_LISTED).map(describe).collect();
     if stale.len() > MAX_LISTED {
@@ -151,7 +153,7 @@ fn sentences(stale: &[Exchange], gap: Option<i128>) -> String {
         }
         _ => String::new(),
     };
-    let advice = match Service::at(service) {
+    let advice = match Service::from_address(service) {
         Some(Service::SeqKv) => {
             "a node is guaranteed to see the latest state only after it writes a new value"
         }
@@ -160,29 +162,29 @@ fn sentences(stale: &[Exchange], gap: Option<i128>) -> String {
     format!(
         "{node} received stale data from {service}: {}.{conclusion} The service allows stale \
          reads: {advice}.",
-        listed(&items)
+        format_list(&items)
     )
 }
 
-fn describe(stale: &Exchange) -> String {
+fn describe(stale: &StaleExchange) -> String {
     let [request, reply] = &**stale;
-    let kind = BodyHead::of(&request.body).kind.unwrap_or_default();
+    let kind = BodyHeader::parse(&request.body).kind.unwrap_or_default();
     let body: Value = serde_json::from_str(reply.body.get()).unwrap_or_default();
     let got = match (body.get("value"), body.get("code")) {
-        (Some(value), _) => format!("`{}`", short(&value.to_string())),
+        (Some(value), _) => format!("`{}`", truncate(&value.to_string())),
         (_, Some(code)) => format!("error {code}"),
         _ => format!("{kind}_ok"),
     };
     format!(
         "its {kind} of {} at {:.3} s returned {got} when the key held {}",
-        short(&request.key()),
+        truncate(&request.key()),
         reply.time_ns as f64 / 1e9,
-        newest(reply),
+        latest_value(reply),
     )
 }
 
-fn short(text: &str) -> String {
-    const BYTES: usize = 60;
-    let dots = if text.len() > BYTES { "..." } else { "" };
-    format!("{}{dots}", &text[..text.floor_char_boundary(BYTES)])
+fn truncate(text: &str) -> String {
+    const MAX_BYTES: usize = 60;
+    let dots = if text.len() > MAX_BYTES { "..." } else { "" };
+    format!("{}{dots}", &text[..text.floor_char_boundary(MAX_BYTES)])
 }

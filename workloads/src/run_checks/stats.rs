@@ -1,4 +1,4 @@
-//! Statistics of a run: how many operations and messages, and how fast.
+//! Statistics of a run: operation counts, message counts and latencies.
 
 use std::collections::BTreeMap;
 
@@ -8,107 +8,109 @@ use hdrhistogram::Histogram;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::Event;
-use crate::event::{MessageEvent, MessageStep};
+use crate::event::{MessageEvent, MessageEventKind};
 
-/// Maximum latency that is measured, in microseconds. Longer ones count as this.
-const LATENCY_MAX_US: u64 = 3_600_000_000;
+/// Maximum recorded latency in microseconds. Longer latencies are clamped to it.
+const MAX_LATENCY_US: u64 = 3_600_000_000;
 
 /// The statistics of a run.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Stats {
-    /// All client operations.
+    /// The counts of all client operations.
     pub ops: OpCounts,
-    /// Client operations by function.
+    /// The counts of client operations for each function.
     pub by_f: BTreeMap<String, OpCounts>,
-    /// Client operations that were pending while a fault was active.
+    /// The number of client operations that were pending while a fault was active.
     pub during_faults: u64,
-    /// Messages.
+    /// The message counts.
     pub messages: MessageCounts,
     /// Latencies of successful operations.
     pub latency_ms: LatencyMs,
 }
 
-/// Gathers statistics event by event, in memory that does not grow with the run.
+/// Accumulates statistics from a stream of events. Memory use does not grow with the length of the
+/// run.
 #[derive(Debug)]
-pub struct StatsFold {
+pub struct StatsCollector {
     ops: OpCounts,
     by_f: FxHashMap<String, OpCounts>,
     messages: MessageCounts,
     latency_us: Option<Histogram<u64>>,
-    /// How many faults are active.
-    active: u64,
+    /// The number of active faults.
+    active_faults: u64,
     during_faults: u64,
-    /// The processes whose open operation no fault has met so far.
-    unharmed: FxHashSet<u64>,
+    /// The processes whose pending operation has not overlapped a fault yet.
+    unaffected: FxHashSet<u64>,
 }
 
-impl Default for StatsFold {
+impl Default for StatsCollector {
     fn default() -> Self {
         Self {
             ops: OpCounts::default(),
             by_f: FxHashMap::default(),
             messages: MessageCounts::default(),
-            // Three significant digits up to an hour: constant bounds that the library accepts.
-            latency_us: Histogram::new_with_max(LATENCY_MAX_US, 3).ok(),
-            active: 0,
+            // Three significant digits, up to one hour. These bounds are valid, so this cannot
+            // fail.
+            latency_us: Histogram::new_with_max(MAX_LATENCY_US, 3).ok(),
+            active_faults: 0,
             during_faults: 0,
-            unharmed: FxHashSet::default(),
+            unaffected: FxHashSet::default(),
         }
     }
 }
 
-impl StatsFold {
-    /// Takes the next event.
+impl StatsCollector {
+    /// Updates the statistics with the next event.
     pub fn on_event(&mut self, event: &Event) {
         match event {
             Event::Invoke(invocation) => {
                 self.count(&invocation.f, EventKind::Invoke);
-                self.unharmed.insert(invocation.process);
-                self.meet();
+                self.unaffected.insert(invocation.process);
+                self.count_fault_overlaps();
             }
             Event::Complete(operation) => self.on_complete(operation),
             Event::Message(message) => self.on_message(message),
-            Event::Fault(fault) if fault.begins => {
-                self.active += 1;
-                self.meet();
+            Event::Fault(fault) if fault.is_start => {
+                self.active_faults += 1;
+                self.count_fault_overlaps();
             }
-            Event::Fault(_) => self.active = self.active.saturating_sub(1),
+            Event::Fault(_) => self.active_faults = self.active_faults.saturating_sub(1),
             Event::Node(_) => {}
         }
     }
 
-    /// While a fault is active it meets all open operations.
-    fn meet(&mut self) {
-        if self.active > 0 {
-            self.during_faults += self.unharmed.drain().count() as u64;
+    /// Counts all pending operations in `during_faults` if a fault is active.
+    fn count_fault_overlaps(&mut self) {
+        if self.active_faults > 0 {
+            self.during_faults += self.unaffected.drain().count() as u64;
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
         let kind = op.completion.kind;
-        self.unharmed.remove(&op.invocation.process);
+        self.unaffected.remove(&op.invocation.process);
         self.count(&op.invocation.f, kind);
         if let Some(latencies) = self.latency_us.as_mut().filter(|_| op.is_ok()) {
-            let took_ns = op.completion.time_ns.saturating_sub(op.invocation.time_ns);
-            latencies.saturating_record(took_ns / 1000);
+            let latency_ns = op.completion.time_ns.saturating_sub(op.invocation.time_ns);
+            latencies.saturating_record(latency_ns / 1000);
         }
     }
 
     fn count(&mut self, f: &str, kind: EventKind) {
-        self.ops.count(kind);
+        self.ops.record(kind);
         match self.by_f.get_mut(f) {
-            Some(counts) => counts.count(kind),
-            None => self.by_f.entry(f.to_owned()).or_default().count(kind),
+            Some(counts) => counts.record(kind),
+            None => self.by_f.entry(f.to_owned()).or_default().record(kind),
         }
     }
 
     fn on_message(&mut self, message: &MessageEvent) {
-        match message.step {
-            MessageStep::Drop => self.messages.dropped += 1,
-            MessageStep::Deliver => {}
-            MessageStep::Send => {
+        match message.kind {
+            MessageEventKind::Drop => self.messages.dropped += 1,
+            MessageEventKind::Deliver => {}
+            MessageEventKind::Send => {
                 self.messages.all += 1;
-                if message.between_nodes {
+                if message.is_internal {
                     self.messages.servers += 1;
                 } else {
                     self.messages.clients += 1;
@@ -117,7 +119,7 @@ impl StatsFold {
         }
     }
 
-    /// The statistics of all events.
+    /// Returns the statistics of all recorded events.
     #[must_use]
     pub fn finish(self) -> Stats {
         let messages = MessageCounts {

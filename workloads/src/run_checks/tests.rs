@@ -1,29 +1,31 @@
-//! Whole runs written by hand, judged by all checks.
+//! Tests that run all checks on handwritten event sequences.
 
 use std::sync::Arc;
 
 use checker::Verdict;
 use checker::run::Operation;
-use checker::run::test_history::{Step, TestHistory};
+use checker::run::test_history::{TestEvent, TestHistory};
 use protocol::RawValue;
 
 use super::*;
-use crate::event::{FaultEvent, MessageEvent, MessageStep, NodeEvent, NodeEventKind, ProblemEvent};
+use crate::event::{
+    FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemEvent,
+};
 use crate::options::{Availability, Fault};
 use crate::problem::Problem;
 use crate::registry::workload_by_name;
 
 fn events(history: TestHistory) -> Vec<Event> {
-    let steps = history.into_steps().into_iter();
+    let steps = history.into_events().into_iter();
     steps
         .map(|step| match step {
-            Step::Invoke(invocation) => Event::Invoke(Box::new(invocation)),
-            Step::Complete(operation) => Event::Complete(Box::new(operation)),
+            TestEvent::Invoke(invocation) => Event::Invoke(Box::new(invocation)),
+            TestEvent::Complete(operation) => Event::Complete(Box::new(operation)),
         })
         .collect()
 }
 
-fn echoed() -> TestHistory {
+fn echo_history() -> TestHistory {
     let mut history = TestHistory::new();
     history.ok("n0", "echo", "a", "a");
     history
@@ -35,7 +37,7 @@ fn problem(node: &str, problem: Problem, message: u64) -> Event {
         node: node.into(),
         kind: NodeEventKind::Problem(ProblemEvent {
             problem,
-            what: format!("{node} did something."),
+            description: format!("{node} did something."),
             hint: "Do it otherwise.".to_owned(),
             message: Some(message),
             op: None,
@@ -43,27 +45,28 @@ fn problem(node: &str, problem: Problem, message: u64) -> Event {
     })
 }
 
-fn message(step: MessageStep, between_nodes: bool, kind: &str) -> Event {
-    let body = RawValue::from_string(format!("{{\"type\":\"{kind}\"}}")).expect("json");
+fn message(step: MessageEventKind, between_nodes: bool, kind: &str) -> Event {
+    let body =
+        RawValue::from_string(format!("{{\"type\":\"{kind}\"}}")).expect("the body is valid JSON");
     Event::Message(MessageEvent {
         time_ns: 0,
         id: 0,
-        step,
+        kind: step,
         src: "n0".into(),
         dest: "n1".into(),
-        between_nodes,
+        is_internal: between_nodes,
         body: Arc::from(body),
-        why: None,
+        note: None,
     })
 }
 
-fn judge_with(options: &RunOptions, events: &[Event]) -> Judgement {
+fn check_with(options: &RunOptions, events: &[Event]) -> RunReport {
     let node_ids = options.node_ids();
-    let setup = Setup {
+    let setup = RunSetup {
         options,
         node_ids: &node_ids,
     };
-    let workload = workload_by_name("echo").expect("a workload");
+    let workload = workload_by_name("echo").expect("the workload is built in");
     let mut checks = RunChecks::new(workload, &setup);
     for event in events {
         checks.on_event(event);
@@ -71,28 +74,28 @@ fn judge_with(options: &RunOptions, events: &[Event]) -> Judgement {
     checks.finish()
 }
 
-fn judge(events: &[Event]) -> Judgement {
-    judge_with(&RunOptions::default(), events)
+fn check_events(events: &[Event]) -> RunReport {
+    check_with(&RunOptions::default(), events)
 }
 
-fn named<'a>(judgement: &'a Judgement, name: &str) -> &'a CheckResult {
-    let found = judgement.checks.iter().find(|check| check.name == name);
+fn find_check<'a>(report: &'a RunReport, name: &str) -> &'a CheckResult {
+    let found = report.checks.iter().find(|check| check.name == name);
     found.unwrap_or_else(|| panic!("no check {name}"))
 }
 
 #[test]
-fn a_good_run_passes_every_check_in_a_fixed_order() {
-    let judgement = judge(&events(echoed()));
-    let names: Vec<&str> = judgement.checks.iter().map(|c| c.name.as_str()).collect();
+fn valid_run_passes_all_checks_in_fixed_order() {
+    let report = check_events(&events(echo_history()));
+    let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
     assert_eq!(names, ["protocol", "crash", "progress", "echo"]);
-    let verdict = Verdict::merge(judgement.checks.iter().map(|c| c.verdict));
+    let verdict = Verdict::merge(report.checks.iter().map(|c| c.verdict));
     assert_eq!(verdict, Verdict::Valid);
 }
 
 #[test]
-fn nothing_asked_is_no_pass() {
-    let judgement = judge(&[]);
-    let progress = named(&judgement, "progress");
+fn run_without_requests_is_unknown() {
+    let report = check_events(&[]);
+    let progress = find_check(&report, "progress");
     assert_eq!(progress.verdict, Verdict::Unknown);
     assert!(progress.summary.contains("no node became ready"));
     let ready = Event::Node(NodeEvent {
@@ -100,21 +103,21 @@ fn nothing_asked_is_no_pass() {
         node: "n0".into(),
         kind: NodeEventKind::Ready,
     });
-    let judgement = judge(&[ready]);
+    let report = check_events(&[ready]);
     assert!(
-        named(&judgement, "progress")
+        find_check(&report, "progress")
             .summary
             .contains("Increase the rate")
     );
 }
 
 #[test]
-fn nothing_acknowledged_is_no_pass() {
+fn run_without_acknowledgements_fails() {
     let mut history = TestHistory::new();
     history.info("n0", "echo", "a");
     history.fail("n0", "echo", "b");
-    let judgement = judge(&events(history));
-    let progress = named(&judgement, "progress");
+    let report = check_events(&events(history));
+    let progress = find_check(&report, "progress");
     assert_eq!(progress.anomalies[0].kind, "no-answer");
     assert!(
         progress.summary.contains("2 sent: 1 node-down, 1 timeout"),
@@ -124,13 +127,13 @@ fn nothing_acknowledged_is_no_pass() {
 }
 
 #[test]
-fn what_was_not_asked_is_not_told_beside_what_was_not_answered() {
+fn uninvoked_function_is_not_reported_with_unacknowledged_one() {
     let mut history = TestHistory::new();
     history.fail("n0", "read", "a");
     let options = RunOptions::default();
     let mut checks = RunChecks::new(
         workload_by_name("g-counter").expect("a workload"),
-        &Setup {
+        &RunSetup {
             options: &options,
             node_ids: &options.node_ids(),
         },
@@ -138,36 +141,36 @@ fn what_was_not_asked_is_not_told_beside_what_was_not_answered() {
     for event in events(history) {
         checks.on_event(&event);
     }
-    let judgement = checks.finish();
-    let progress = named(&judgement, "progress");
+    let report = checks.finish();
+    let progress = find_check(&report, "progress");
     let kinds: Vec<&str> = progress.anomalies.iter().map(|a| a.kind.as_str()).collect();
     assert_eq!(kinds, ["no-answer"]);
 }
 
 #[test]
-fn many_messages_are_named_as_what_may_keep_a_node_from_answering() {
-    let mut history = echoed();
-    history.finally();
+fn high_message_volume_adds_overload_hint() {
+    let mut history = echo_history();
+    history.start_final_phase();
     history.fail("n1", "echo", "c");
     let mut run = events(history);
-    let quiet = judge(&run);
-    assert!(!named(&quiet, "progress").summary.contains("messages"));
-    run.extend((0..1_000).map(|_| message(MessageStep::Send, true, "gossip")));
-    let busy = judge(&run);
+    let quiet = check_events(&run);
+    assert!(!find_check(&quiet, "progress").summary.contains("messages"));
+    run.extend((0..1_000).map(|_| message(MessageEventKind::Send, true, "gossip")));
+    let busy = check_events(&run);
     assert!(
-        named(&busy, "progress")
+        find_check(&busy, "progress")
             .summary
             .contains("500 messages per operation")
     );
 }
 
 #[test]
-fn a_note_is_no_violation_but_it_is_said() {
-    let mut run = events(echoed());
-    run.push(problem("n0", Problem::SecondReply, 0));
-    run.push(problem("n0", Problem::SecondReply, 1));
-    let judgement = judge(&run);
-    let protocol = named(&judgement, "protocol");
+fn note_is_reported_without_failing() {
+    let mut run = events(echo_history());
+    run.push(problem("n0", Problem::DuplicateReply, 0));
+    run.push(problem("n0", Problem::DuplicateReply, 1));
+    let report = check_events(&run);
+    let protocol = find_check(&report, "protocol");
     assert_eq!(protocol.verdict, Verdict::Valid);
     assert_eq!(
         protocol.summary,
@@ -176,50 +179,53 @@ fn a_note_is_no_violation_but_it_is_said() {
 }
 
 #[test]
-fn a_node_that_is_silent_in_the_end_is_named() {
-    let mut history = echoed();
-    history.finally();
+fn reports_node_unresponsive_in_final_phase() {
+    let mut history = echo_history();
+    history.start_final_phase();
     history.ok("n0", "echo", "b", "b");
     history.fail("n1", "echo", "c");
-    let judgement = judge(&events(history));
-    let progress = named(&judgement, "progress");
+    let report = check_events(&events(history));
+    let progress = find_check(&report, "progress");
     assert_eq!(progress.anomalies.len(), 1);
     assert_eq!(progress.anomalies[0].nodes, ["n1"]);
     assert_eq!(progress.anomalies[0].ops, [4]);
 }
 
 #[test]
-fn a_node_that_answers_again_is_not_silent() {
-    let mut history = echoed();
-    history.finally();
+fn recovered_node_is_not_unresponsive() {
+    let mut history = echo_history();
+    history.start_final_phase();
     history.fail("n0", "echo", "b");
     history.ok("n0", "echo", "b", "b");
-    let judgement = judge(&events(history));
-    assert_eq!(named(&judgement, "progress").verdict, Verdict::Valid);
+    let report = check_events(&events(history));
+    assert_eq!(find_check(&report, "progress").verdict, Verdict::Valid);
 }
 
 #[test]
-fn a_run_that_tested_nothing_does_not_pass_without_progress() {
+fn untested_run_is_unknown_when_progress_is_skipped() {
     let options = RunOptions {
         without: vec!["progress".to_owned(), "availability".to_owned()],
         ..RunOptions::default()
     };
-    let judgement = judge_with(&options, &refused(TestHistory::new(), "timeout"));
-    assert_eq!(named(&judgement, "progress").verdict, Verdict::Unknown);
-    let judgement = judge_with(&options, &refused(echoed(), "timeout"));
-    let names: Vec<&str> = judgement.checks.iter().map(|c| c.name.as_str()).collect();
+    let report = check_with(
+        &options,
+        &events_with_failure(TestHistory::new(), "timeout"),
+    );
+    assert_eq!(find_check(&report, "progress").verdict, Verdict::Unknown);
+    let report = check_with(&options, &events_with_failure(echo_history(), "timeout"));
+    let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
     assert_eq!(names, ["protocol", "crash", "echo"]);
 }
 
 #[test]
-fn problems_of_one_kind_and_node_are_told_once() {
-    let mut run = events(echoed());
+fn problems_are_grouped_by_kind_and_node() {
+    let mut run = events(echo_history());
     run.extend((0..42).map(|n| problem("n1", Problem::NotJson, n)));
     run.push(problem("n2", Problem::NotJson, 50));
     run.push(problem("n2", Problem::Exited, 51));
     run.push(problem("n2", Problem::LateReply, 52));
-    let judgement = judge(&run);
-    let protocol = named(&judgement, "protocol");
+    let report = check_events(&run);
+    let protocol = find_check(&report, "protocol");
     assert_eq!(protocol.anomalies.len(), 2);
     assert_eq!(
         protocol.anomalies[0].summary,
@@ -227,33 +233,37 @@ fn problems_of_one_kind_and_node_are_told_once() {
     );
     assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
     assert_eq!(protocol.figures["late-reply"], 1);
-    let crash = named(&judgement, "crash");
+    let crash = find_check(&report, "crash");
     assert_eq!(crash.anomalies[0].kind, "exited");
-    assert_eq!(named(&judgement, "echo").verdict, Verdict::Valid);
+    assert_eq!(find_check(&report, "echo").verdict, Verdict::Valid);
 }
 
 #[test]
-fn a_program_that_faults_may_have_kept_unavailable_is_not_accused() {
+fn unavailability_under_faults_is_unknown() {
     for (error, has_fault, expected) in [
         ("temporarily-unavailable", true, Verdict::Unknown),
         ("temporarily-unavailable", false, Verdict::Invalid),
         ("not-supported", true, Verdict::Invalid),
     ] {
-        let mut run = refused(TestHistory::new(), error);
+        let mut run = events_with_failure(TestHistory::new(), error);
         let fault = Event::Fault(FaultEvent {
             time_ns: 0,
             fault: Fault::Partition,
-            begins: true,
-            what: String::new(),
+            is_start: true,
+            description: String::new(),
             nodes: Vec::new(),
         });
         run.extend(has_fault.then_some(fault));
-        assert_eq!(named(&judge(&run), "progress").verdict, expected, "{error}");
+        assert_eq!(
+            find_check(&check_events(&run), "progress").verdict,
+            expected,
+            "{error}"
+        );
     }
 }
 
-/// The events of a history, and of an echo that fails with this error.
-fn refused(mut history: TestHistory, error: &str) -> Vec<Event> {
+/// Returns the events of `history`, followed by an echo that fails with `error`.
+fn events_with_failure(mut history: TestHistory, error: &str) -> Vec<Event> {
     history.fail("n0", "echo", "b");
     let mut run = events(history);
     if let Some(Event::Complete(last)) = run.last_mut() {
@@ -267,77 +277,80 @@ fn refused(mut history: TestHistory, error: &str) -> Vec<Event> {
 }
 
 #[test]
-fn availability_is_judged_when_demanded() {
-    let mut history = echoed();
+fn availability_is_checked_when_requested() {
+    let mut history = echo_history();
     history.info("n0", "echo", "b");
     let run = events(history);
     let demand = |share: f64| RunOptions {
         availability: Some(Availability(share)),
         ..RunOptions::default()
     };
-    let half = judge_with(&demand(0.5), &run);
-    assert_eq!(named(&half, "availability").verdict, Verdict::Valid);
-    let total = judge_with(&demand(1.0), &run);
-    let total = named(&total, "availability");
+    let half = check_with(&demand(0.5), &run);
+    assert_eq!(find_check(&half, "availability").verdict, Verdict::Valid);
+    let total = check_with(&demand(1.0), &run);
+    let total = find_check(&total, "availability");
     assert_eq!(total.verdict, Verdict::Invalid);
     assert_eq!(total.figures["ok_share"], 0.5);
     assert_eq!(total.anomalies[0].ops, [2]);
 }
 
 #[test]
-fn an_operation_that_the_end_of_the_run_cuts_off_is_not_unavailable() {
-    let run = refused(echoed(), "interrupted");
+fn interrupted_operation_does_not_count_as_unavailable() {
+    let run = events_with_failure(echo_history(), "interrupted");
     let options = RunOptions {
         availability: Some(Availability(1.0)),
         ..RunOptions::default()
     };
-    let judgement = judge_with(&options, &run);
-    assert_eq!(named(&judgement, "availability").verdict, Verdict::Unknown);
+    let report = check_with(&options, &run);
+    assert_eq!(
+        find_check(&report, "availability").verdict,
+        Verdict::Unknown
+    );
 }
 
 #[test]
-fn limits_are_judged_when_given() {
-    let mut run = events(echoed());
-    run.extend((0..3).map(|_| message(MessageStep::Send, true, "gossip")));
-    run.push(message(MessageStep::Send, false, "echo"));
-    run.push(message(MessageStep::Drop, true, "gossip"));
+fn limits_are_checked_when_set() {
+    let mut run = events(echo_history());
+    run.extend((0..3).map(|_| message(MessageEventKind::Send, true, "gossip")));
+    run.push(message(MessageEventKind::Send, false, "echo"));
+    run.push(message(MessageEventKind::Drop, true, "gossip"));
     let options = RunOptions {
         max_msgs_per_op: Some(2.5),
         max_latency_max: Some(5.0),
         ..RunOptions::default()
     };
-    let judgement = judge_with(&options, &run);
-    let limits = named(&judgement, "limits");
+    let report = check_with(&options, &run);
+    let limits = find_check(&report, "limits");
     assert_eq!(limits.anomalies.len(), 1);
     assert_eq!(
         limits.summary,
         "Inter-node messages per operation: 3.0 (limit: 2.5)."
     );
-    let messages = &judgement.stats.messages;
+    let messages = &report.stats.messages;
     assert_eq!(
         (messages.all, messages.servers, messages.clients),
         (4, 3, 1)
     );
     assert_eq!(messages.dropped, 1);
-    assert!((0.999..1.01).contains(&judgement.stats.latency_ms.max));
+    assert!((0.999..1.01).contains(&report.stats.latency_ms.max));
 }
 
 #[test]
-fn a_limit_on_nothing_is_undecided() {
+fn unmeasured_limit_is_unknown() {
     let mut history = TestHistory::new();
     history.fail("n0", "echo", "b");
     let options = RunOptions {
         max_latency_median: Some(5.0),
         ..RunOptions::default()
     };
-    let judgement = judge_with(&options, &events(history));
-    assert_eq!(named(&judgement, "limits").verdict, Verdict::Unknown);
+    let report = check_with(&options, &events(history));
+    assert_eq!(find_check(&report, "limits").verdict, Verdict::Unknown);
 }
 
-/// A check with a mistake of its own.
-struct Faulty;
+/// A monitor that panics on the first completion.
+struct PanickingMonitor;
 
-impl Monitor for Faulty {
+impl Monitor for PanickingMonitor {
     fn name(&self) -> &'static str {
         "faulty"
     }
@@ -352,9 +365,9 @@ impl Monitor for Faulty {
 }
 
 #[test]
-fn a_check_that_panics_is_undecided() {
-    let mut guarded = Guarded::new(Box::new(Faulty));
-    for event in events(echoed()) {
+fn panicking_check_is_unknown() {
+    let mut guarded = PanicGuard::new(Box::new(PanickingMonitor));
+    for event in events(echo_history()) {
         guarded.on_event(&event);
     }
     let result = guarded.finish().expect_err("it panicked");
@@ -367,36 +380,36 @@ fn a_check_that_panics_is_undecided() {
 }
 
 #[test]
-fn operations_that_a_fault_can_have_hit_are_counted() {
+fn counts_operations_that_overlap_faults() {
     let fault = |begins| {
         Event::Fault(FaultEvent {
             time_ns: 0,
             fault: Fault::Partition,
-            begins,
-            what: String::new(),
+            is_start: begins,
+            description: String::new(),
             nodes: Vec::new(),
         })
     };
-    let mut open = TestHistory::new();
-    open.ok("n0", "echo", "a", "a");
-    let [begun, done] = &events(open)[..] else {
+    let mut history = TestHistory::new();
+    history.ok("n0", "echo", "a", "a");
+    let [invoke, complete] = &events(history)[..] else {
         panic!("two events");
     };
-    // Before it, over its beginning, over its end, and after it.
+    // Four operations: before the fault, across its start, across its end, and after it.
     let all = [
-        begun,
-        done,
-        begun,
+        invoke,
+        complete,
+        invoke,
         &fault(true),
-        done,
-        begun,
+        complete,
+        invoke,
         &fault(false),
-        done,
-        begun,
-        done,
+        complete,
+        invoke,
+        complete,
     ];
-    let mut fold = stats::StatsFold::default();
-    all.into_iter().for_each(|event| fold.on_event(event));
-    let stats = fold.finish();
+    let mut collector = stats::StatsCollector::default();
+    all.into_iter().for_each(|event| collector.on_event(event));
+    let stats = collector.finish();
     assert_eq!((stats.ops.invoked, stats.during_faults), (4, 2));
 }

@@ -5,27 +5,28 @@ use crate::toml_file::FileErrors;
 
 /// A scenario that ships with Splitbrain.
 #[derive(Debug, Clone, Copy)]
-pub struct BuiltIn {
-    /// Its name.
+pub struct BuiltInScenario {
+    /// The name of the scenario.
     pub name: &'static str,
-    /// Its file.
+    /// The TOML source.
     pub text: &'static str,
 }
 
-impl BuiltIn {
-    /// Reads the scenario.
+impl BuiltInScenario {
+    /// Parses the scenario.
     ///
     /// # Errors
-    /// A mistake in a file that ships with Splitbrain; a test keeps this from happening.
-    pub fn scenario(&self) -> Result<Scenario, FileErrors> {
+    ///
+    /// Fails if the embedded file is invalid, which a unit test rules out.
+    pub fn parse(&self) -> Result<Scenario, FileErrors> {
         Scenario::parse(self.text)
     }
 }
 
 macro_rules! built_in {
     ($($name:literal,)+) => {
-        /// All of them.
-        pub const BUILT_IN: &[BuiltIn] = &[$(BuiltIn {
+        /// All built-in scenarios.
+        pub const BUILT_IN: &[BuiltInScenario] = &[$(BuiltInScenario {
             name: $name,
             text: include_str!(concat!("../../scenarios/", $name, ".toml")),
         },)+];
@@ -44,9 +45,9 @@ built_in! {
     "static-files-split",
 }
 
-/// The built-in scenario of this name.
+/// Returns the built-in scenario with this name.
 #[must_use]
-pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
+pub fn built_in(name: &str) -> Option<&'static BuiltInScenario> {
     BUILT_IN.iter().find(|scenario| scenario.name == name)
 }
 
@@ -55,9 +56,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_can_be_read_and_are_called_as_they_say() {
+    fn built_in_scenarios_parse_with_matching_names() {
         for built_in in BUILT_IN {
-            let scenario = built_in.scenario();
+            let scenario = built_in.parse();
             let scenario = scenario.unwrap_or_else(|errors| panic!("{}: {errors}", built_in.name));
             assert_eq!(scenario.name, built_in.name);
             assert!(scenario.max_points() > 0);

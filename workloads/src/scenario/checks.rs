@@ -1,14 +1,14 @@
-//! What must hold in the end, as it is written.
+//! Deserialization and validation of `[[check]]` tables.
 
 use regex::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::names::{inside, is_process};
+use super::names::{validate_process_name, validate_relative_path};
 use super::traffic::RawTraffic;
-use super::{Check, Expected, GivenFile, Scenario, Subject};
-use crate::options::{LONGEST_S, MOST_POINTS, unknown};
-use crate::toml_file::{At, number};
+use super::{Check, CheckTarget, ExpectedText, FixtureFile, Scenario};
+use crate::options::{MAX_DURATION_S, MAX_POINTS, unknown_name_message};
+use crate::toml_file::{TableCursor, number};
 
 /// A check on a file, an exit code, the response to a GET request, or the traffic on links.
 #[derive(Deserialize, JsonSchema)]
@@ -18,18 +18,18 @@ use crate::toml_file::{At, number};
     {"required": ["get", "process"]},
     {"required": ["traffic"]},
 ]}]))]
-pub(super) struct WrittenCheck {
+pub(super) struct RawCheck {
     /// A short description of the expected result.
     #[schemars(example = "the expected result")]
     name: String,
     /// Points for the check.
     #[serde(default = "number::<1, u32>")]
-    #[schemars(range(min = 0, max = MOST_POINTS))]
+    #[schemars(range(min = 0, max = MAX_POINTS))]
     points: u32,
     /// Maximum time to wait for the check to pass after the last foreground process exits, in
     /// seconds.
     #[serde(default = "number::<5, f64>")]
-    #[schemars(range(min = 0, max = LONGEST_S))]
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
     within_s: f64,
     /// The file to check, relative to --dir.
     file: Option<String>,
@@ -67,22 +67,27 @@ pub(super) struct WrittenCheck {
     explanation: Option<String>,
 }
 
-impl WrittenCheck {
-    pub(super) fn read(self, at: &mut At<'_, '_>, scenario: &Scenario) -> Option<Check> {
-        let expected = self.expected(at, scenario);
+impl RawCheck {
+    /// Validates the table and converts it to a check. Reports errors through `at`.
+    pub(super) fn resolve(
+        self,
+        at: &mut TableCursor<'_, '_>,
+        scenario: &Scenario,
+    ) -> Option<Check> {
+        let expected = self.expected_text(at, scenario);
         if let Some(process) = &self.process {
-            is_process(at, "process", process, scenario);
+            validate_process_name(at, "process", process, scenario);
         }
         let subject = match (self.file, self.exit, self.get, self.process, self.traffic) {
             (Some(path), None, None, _, None) => {
-                inside(at, "file", &path);
+                validate_relative_path(at, "file", &path);
                 let Some(expected) = expected else {
                     let message = "a file check needs one of equals, contains, matches, \
                                    lines_sorted or same_as";
                     at.error("file", message);
                     return None;
                 };
-                Subject::File { path, expected }
+                CheckTarget::File { path, expected }
             }
             (None, Some(code), None, Some(process), None) => {
                 if scenario.process(&process).is_some_and(|p| p.is_background) {
@@ -90,17 +95,19 @@ impl WrittenCheck {
                         format!("cannot check the exit code of background process `{process}`");
                     at.error("process", message);
                 }
-                Subject::Exit { process, code }
+                CheckTarget::Exit { process, code }
             }
-            (None, None, Some(path), Some(process), None) => Subject::Http {
+            (None, None, Some(path), Some(process), None) => CheckTarget::Http {
                 process,
                 path,
                 status: self.status,
                 expected,
             },
-            (None, None, None, None, Some(all)) => {
-                Subject::Traffic(all.into_iter().map(|raw| raw.read(at, scenario)).collect())
-            }
+            (None, None, None, None, Some(all)) => CheckTarget::Traffic(
+                all.into_iter()
+                    .map(|raw| raw.resolve(at, scenario))
+                    .collect(),
+            ),
             _ => {
                 let message = "a check needs exactly one of: `file`, `process` with `exit`, \
                                `process` with `get`, or `traffic`";
@@ -111,7 +118,7 @@ impl WrittenCheck {
         Some(Check {
             name: self.name,
             points: self.points,
-            subject,
+            target: subject,
             within_s: self.within_s,
             is_negated: self.not,
             is_required: self.required,
@@ -119,7 +126,11 @@ impl WrittenCheck {
         })
     }
 
-    fn expected(&self, at: &mut At<'_, '_>, scenario: &Scenario) -> Option<Expected> {
+    fn expected_text(
+        &self,
+        at: &mut TableCursor<'_, '_>,
+        scenario: &Scenario,
+    ) -> Option<ExpectedText> {
         let all = [
             ("equals", &self.equals),
             ("contains", &self.contains),
@@ -136,28 +147,28 @@ impl WrittenCheck {
             at.error(second, message);
         }
         let expected = match key {
-            "equals" => Ok(Expected::equals(text)),
-            "contains" => Ok(Expected::contains(text)),
-            "lines_sorted" => Ok(Expected::lines(text)),
+            "equals" => Ok(ExpectedText::equals(text)),
+            "contains" => Ok(ExpectedText::contains(text)),
+            "lines_sorted" => Ok(ExpectedText::lines(text)),
             "matches" => Regex::new(text)
-                .map(Expected::Matches)
+                .map(ExpectedText::Matches)
                 .map_err(|error| format!("invalid regular expression `{text}`: {error}")),
-            _ => same_as(text, &scenario.files),
+            _ => expect_fixture(text, &scenario.files),
         };
         Some(expected.unwrap_or_else(|message| {
             at.error(key, message);
-            Expected::equals("")
+            ExpectedText::equals("")
         }))
     }
 }
 
-/// What a given file holds.
-fn same_as(path: &str, files: &[GivenFile]) -> Result<Expected, String> {
-    let given = files.iter().find(|file| file.path == path);
+/// Returns an expectation that matches the `[[file]]` at `path` byte for byte.
+fn expect_fixture(path: &str, files: &[FixtureFile]) -> Result<ExpectedText, String> {
+    let fixture = files.iter().find(|file| file.path == path);
     let known = files.iter().map(|file| file.path.as_str());
-    let given = given.ok_or_else(|| unknown("[[file]] path", path, known))?;
-    Ok(Expected::Same {
+    let fixture = fixture.ok_or_else(|| unknown_name_message("[[file]] path", path, known))?;
+    Ok(ExpectedText::SameAsFile {
         path: path.to_owned(),
-        text: given.text.clone(),
+        text: fixture.text.clone(),
     })
 }

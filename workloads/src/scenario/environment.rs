@@ -1,24 +1,26 @@
-//! How a program finds its own port and its peers.
+//! The environment variables through which a process learns its ports and the addresses of its
+//! peers.
 
 use super::Process;
 
-/// A way to a peer.
+/// The name and network address of a peer process.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Peer {
-    /// Its name.
+pub struct PeerAddress {
+    /// The name of the peer, as listed in `needs`.
     pub name: String,
-    /// Where it is reached.
+    /// The host to connect to.
     pub host: String,
-    /// On which port.
+    /// The TCP port to connect to.
     pub port: u16,
 }
 
 impl Process {
-    /// What it finds in its environment: its `NAME`, `PORT` (and `PORTS`, where it has several),
-    /// and `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT` for everyone it needs.
+    /// Returns the environment variables of the process: `NAME`, the scenario's `env`, `PORT` and
+    /// `PORTS` if it listens, and `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT` for each peer.
     #[must_use]
-    pub fn environment(&self, ports: &[u16], peers: &[Peer]) -> Vec<(String, String)> {
-        // First what a shell may have set to something else, last what the scenario says.
+    pub fn environment(&self, ports: &[u16], peers: &[PeerAddress]) -> Vec<(String, String)> {
+        // `NAME` replaces a value inherited from the shell, but the scenario's `env` can override
+        // it.
         let mut env = vec![("NAME".to_owned(), self.name.clone())];
         env.extend(self.env.clone());
         if let Some(port) = ports.first() {
@@ -27,7 +29,7 @@ impl Process {
             env.push(("PORTS".to_owned(), all.join(",")));
         }
         for peer in peers {
-            let name = variable(&peer.name);
+            let name = to_env_name(&peer.name);
             env.push((format!("PEER_{name}_HOST"), peer.host.clone()));
             env.push((format!("PEER_{name}_PORT"), peer.port.to_string()));
         }
@@ -35,13 +37,13 @@ impl Process {
     }
 }
 
-/// A name as a part of a variable's name.
-pub(super) fn variable(name: &str) -> String {
-    let sign = |c: char| match c {
+/// Converts a process name to its form in an environment variable name, such as `b-1` to `B_1`.
+pub(super) fn to_env_name(name: &str) -> String {
+    let convert = |c: char| match c {
         c if c.is_ascii_alphanumeric() => c.to_ascii_uppercase(),
         _ => '_',
     };
-    name.chars().map(sign).collect()
+    name.chars().map(convert).collect()
 }
 
 #[cfg(test)]
@@ -50,14 +52,14 @@ mod tests {
     use crate::scenario::Scenario;
 
     #[test]
-    fn a_program_finds_its_port_and_its_peers() {
+    fn environment_has_ports_and_peer_addresses() {
         let scenario = Scenario::parse(
             "[scenario]\nname='s'\n[[process]]\nname='a'\ncommand=['a']\nneeds=['b-1']\n\
              env={LEVEL='debug'}\n[[process]]\nname='b-1'\ncommand=['b']\nports=1\n\
              [[check]]\nname='c'\nprocess='a'\nexit=0\n",
         );
-        let scenario = scenario.expect("a scenario");
-        let peer = Peer {
+        let scenario = scenario.expect("the scenario is valid");
+        let peer = PeerAddress {
             name: "b-1".to_owned(),
             host: "127.0.0.1".to_owned(),
             port: 9,

@@ -1,54 +1,54 @@
-//! What a text must be.
+//! Comparison of file contents and response bodies with the expected text.
 
 use regex::Regex;
 
-/// What a file or an answer must hold. White space at the ends of lines and of the text does not
-/// count.
+/// The expected contents of a file or response body. Except for `SameAsFile`, trailing whitespace
+/// on each line and at the end of the text is ignored.
 #[derive(Debug, Clone)]
-pub enum Expected {
-    /// Exactly this.
+pub enum ExpectedText {
+    /// The text must equal this string.
     Equals(String),
-    /// This somewhere.
+    /// The text must contain this string.
     Contains(String),
-    /// Something that this matches.
+    /// The regular expression must match somewhere in the text.
     Matches(Regex),
-    /// These lines in any order.
+    /// The text must consist of these lines, in any order. They are stored sorted.
     Lines(Vec<String>),
-    /// Every byte of a file that the scenario laid down.
-    Same {
-        /// Its path.
+    /// The text must match a `[[file]]` of the scenario byte for byte.
+    SameAsFile {
+        /// The path of the file.
         path: String,
-        /// What it holds.
+        /// The contents of the file.
         text: String,
     },
 }
 
-impl PartialEq for Expected {
+impl PartialEq for ExpectedText {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Equals(a), Self::Equals(b)) | (Self::Contains(a), Self::Contains(b)) => a == b,
             (Self::Matches(a), Self::Matches(b)) => a.as_str() == b.as_str(),
             (Self::Lines(a), Self::Lines(b)) => a == b,
-            (Self::Same { text: a, .. }, Self::Same { text: b, .. }) => a == b,
+            (Self::SameAsFile { text: a, .. }, Self::SameAsFile { text: b, .. }) => a == b,
             _ => false,
         }
     }
 }
 
-/// That a text is not what was expected.
+/// A difference between the actual and the expected text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mismatch {
-    /// What is there, cut where it is long.
-    pub found: String,
-    /// What was wanted.
-    pub wanted: String,
-    /// The first thing that differs, where that can be said.
+    /// A description of the actual text, truncated if it is long.
+    pub actual: String,
+    /// A description of the expected text.
+    pub expected: String,
+    /// The first difference, if it can be located.
     pub difference: Option<String>,
 }
 
 impl std::fmt::Display for Mismatch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "found {}, expected {}", self.found, self.wanted)?;
+        write!(f, "found {}, expected {}", self.actual, self.expected)?;
         match &self.difference {
             Some(difference) => write!(f, ": {difference}"),
             None => Ok(()),
@@ -56,52 +56,53 @@ impl std::fmt::Display for Mismatch {
     }
 }
 
-impl Expected {
-    /// Exactly this text.
+impl ExpectedText {
+    /// Creates an expectation that the text equals `text`.
     #[must_use]
     pub fn equals(text: &str) -> Self {
-        Self::Equals(trimmed(text))
+        Self::Equals(trim_line_ends(text))
     }
 
-    /// This text somewhere.
+    /// Creates an expectation that the text contains `text`.
     #[must_use]
     pub fn contains(text: &str) -> Self {
-        Self::Contains(trimmed(text))
+        Self::Contains(trim_line_ends(text))
     }
 
-    /// The lines of this text in any order.
+    /// Creates an expectation that the text has the lines of `text`, in any order.
     #[must_use]
     pub fn lines(text: &str) -> Self {
-        Self::Lines(sorted(&trimmed(text)))
+        Self::Lines(sorted_lines(&trim_line_ends(text)))
     }
 
-    /// Whether a text is what was expected.
+    /// Checks `text` against the expectation.
     ///
     /// # Errors
-    /// When it is not, what is there instead.
-    pub fn judge(&self, text: &str) -> Result<(), Mismatch> {
-        if let Self::Same { text: wanted, .. } = self {
-            return same(text, wanted, self.describe());
+    ///
+    /// Returns the mismatch if `text` does not meet the expectation.
+    pub fn check(&self, text: &str) -> Result<(), Mismatch> {
+        if let Self::SameAsFile { text: expected, .. } = self {
+            return compare_bytes(text, expected, self.describe());
         }
-        let text = trimmed(text);
+        let text = trim_line_ends(text);
         let (holds, difference) = match self {
-            Self::Equals(wanted) => (text == *wanted, first_difference(&text, wanted)),
+            Self::Equals(expected) => (text == *expected, first_difference(&text, expected)),
             Self::Contains(part) => (text.contains(part.as_str()), None),
             Self::Matches(pattern) => (pattern.is_match(&text), None),
             Self::Lines(lines) => {
-                let found = sorted(&text);
+                let found = sorted_lines(&text);
                 let difference = lines.iter().find(|line| !found.contains(line));
-                let missing = difference.map(|line| format!("{} is missing", quoted(line)));
+                let missing = difference.map(|line| format!("{} is missing", quote(line)));
                 (found == *lines, missing)
             }
-            Self::Same { .. } => return Ok(()),
+            Self::SameAsFile { .. } => return Ok(()),
         };
         if holds {
             return Ok(());
         }
         Err(Mismatch {
-            found: quoted(&text),
-            wanted: self.describe(),
+            actual: quote(&text),
+            expected: self.describe(),
             difference,
         })
     }
@@ -110,74 +111,75 @@ impl Expected {
     #[must_use]
     pub fn describe(&self) -> String {
         match self {
-            Self::Equals(text) => quoted(text),
-            Self::Contains(part) => format!("text containing {}", quoted(part)),
+            Self::Equals(text) => quote(text),
+            Self::Contains(part) => format!("text containing {}", quote(part)),
             Self::Matches(pattern) => format!("text matching /{pattern}/"),
             Self::Lines(lines) => {
-                format!("these lines in any order: {}", quoted(&lines.join("\n")))
+                format!("these lines in any order: {}", quote(&lines.join("\n")))
             }
-            Self::Same { path, text } => format!("the {} bytes of {path}", text.len()),
+            Self::SameAsFile { path, text } => format!("the {} bytes of {path}", text.len()),
         }
     }
 }
 
-/// Whether a text is a file, byte by byte.
-fn same(text: &str, wanted: &str, description: String) -> Result<(), Mismatch> {
-    if text == wanted {
+/// Compares two strings byte for byte, and reports the offset of the first difference.
+fn compare_bytes(text: &str, expected: &str, description: String) -> Result<(), Mismatch> {
+    if text == expected {
         return Ok(());
     }
-    let pairs = text.bytes().zip(wanted.bytes());
-    let alike = pairs.take_while(|(one, other)| one == other).count();
-    let difference = match (text.len(), wanted.len()) {
-        (found, _) if alike == found => format!("truncated at offset {found}"),
-        (_, all) if alike == all => format!("extra data at offset {all}"),
-        _ => format!("first difference at offset {alike}"),
+    let pairs = text.bytes().zip(expected.bytes());
+    let common_len = pairs.take_while(|(one, other)| one == other).count();
+    let difference = match (text.len(), expected.len()) {
+        (found, _) if common_len == found => format!("truncated at offset {found}"),
+        (_, all) if common_len == all => format!("extra data at offset {all}"),
+        _ => format!("first difference at offset {common_len}"),
     };
     Err(Mismatch {
-        found: format!("{} bytes", text.len()),
-        wanted: description,
+        actual: format!("{} bytes", text.len()),
+        expected: description,
         difference: Some(difference),
     })
 }
 
-fn trimmed(text: &str) -> String {
+fn trim_line_ends(text: &str) -> String {
     let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
     lines.join("\n").trim_end().to_owned()
 }
 
-fn sorted(text: &str) -> Vec<String> {
+fn sorted_lines(text: &str) -> Vec<String> {
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     lines.sort_unstable();
     lines
 }
 
-/// The first line that differs.
-fn first_difference(found: &str, wanted: &str) -> Option<String> {
-    if found.is_empty() || wanted.lines().count() < 2 {
+/// Describes the first line that differs. Returns `None` if the actual text is empty or the
+/// expected text has only one line.
+fn first_difference(actual: &str, expected: &str) -> Option<String> {
+    if actual.is_empty() || expected.lines().count() < 2 {
         return None;
     }
-    let (mut found, mut wanted) = (found.lines(), wanted.lines());
-    (1..).find_map(|number| match (found.next(), wanted.next()) {
+    let (mut actual, mut expected) = (actual.lines(), expected.lines());
+    (1..).find_map(|number| match (actual.next(), expected.next()) {
         (None, None) => Some(None),
         (one, other) if one == other => None,
         (Some(one), Some(other)) => Some(Some(format!(
             "line {number} is {}, expected {}",
-            quoted(one),
-            quoted(other)
+            quote(one),
+            quote(other)
         ))),
-        (None, Some(other)) => Some(Some(format!("missing line {number}: {}", quoted(other)))),
-        (Some(one), None) => Some(Some(format!("unexpected line {number}: {}", quoted(one)))),
+        (None, Some(other)) => Some(Some(format!("missing line {number}: {}", quote(other)))),
+        (Some(one), None) => Some(Some(format!("unexpected line {number}: {}", quote(one)))),
     })?
 }
 
-/// As much of a text as helps, in quotes.
-fn quoted(text: &str) -> String {
-    const SHOWN: usize = 200;
-    let shown: String = text.chars().take(SHOWN).collect();
-    let rest = if shown.len() < text.len() { "..." } else { "" };
-    match shown.is_empty() {
+/// Quotes `text` for a message, truncating it if it is long.
+fn quote(text: &str) -> String {
+    const MAX_CHARS: usize = 200;
+    let prefix: String = text.chars().take(MAX_CHARS).collect();
+    let rest = if prefix.len() < text.len() { "..." } else { "" };
+    match prefix.is_empty() {
         true => "nothing".to_owned(),
-        false => format!("{shown:?}{rest}"),
+        false => format!("{prefix:?}{rest}"),
     }
 }
 
@@ -185,37 +187,42 @@ fn quoted(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn said(expected: &Expected, text: &str) -> String {
+    fn check_message(expected: &ExpectedText, text: &str) -> String {
         expected
-            .judge(text)
+            .check(text)
             .map_or_else(|mismatch| mismatch.to_string(), |()| "right".to_owned())
     }
 
     #[test]
-    fn white_space_at_ends_does_not_count() {
-        let expected = Expected::equals("k1=alpha\nk2=beta\n");
-        assert_eq!(said(&expected, "k1=alpha  \r\nk2=beta\n\n"), "right");
+    fn trailing_whitespace_is_ignored() {
+        let expected = ExpectedText::equals("k1=alpha\nk2=beta\n");
         assert_eq!(
-            said(&expected, ""),
+            check_message(&expected, "k1=alpha  \r\nk2=beta\n\n"),
+            "right"
+        );
+        assert_eq!(
+            check_message(&expected, ""),
             r#"found nothing, expected "k1=alpha\nk2=beta""#
         );
         assert_eq!(
-            said(&expected, "k1=alpha\nk2="),
+            check_message(&expected, "k1=alpha\nk2="),
             r#"found "k1=alpha\nk2=", expected "k1=alpha\nk2=beta": line 2 is "k2=", expected "k2=beta""#
         );
-        assert!(said(&expected, "k1=alpha").ends_with(r#"missing line 2: "k2=beta""#));
-        assert!(said(&expected, "k1=alpha\nk2=beta\nx").ends_with(r#"unexpected line 3: "x""#));
+        assert!(check_message(&expected, "k1=alpha").ends_with(r#"missing line 2: "k2=beta""#));
+        assert!(
+            check_message(&expected, "k1=alpha\nk2=beta\nx").ends_with(r#"unexpected line 3: "x""#)
+        );
     }
 
     #[test]
-    fn files_are_the_same_or_differ_somewhere() {
-        let expected = Expected::Same {
+    fn file_comparison_reports_offset() {
+        let expected = ExpectedText::SameAsFile {
             path: "server/a".to_owned(),
             text: "abc\n".to_owned(),
         };
-        assert_eq!(said(&expected, "abc\n"), "right");
+        assert_eq!(check_message(&expected, "abc\n"), "right");
         let wanted = "expected the 4 bytes of server/a";
-        for (text, what) in [
+        for (text, message) in [
             (
                 "ab",
                 format!("found 2 bytes, {wanted}: truncated at offset 2"),
@@ -233,26 +240,29 @@ mod tests {
                 format!("found 4 bytes, {wanted}: first difference at offset 1"),
             ),
         ] {
-            assert_eq!(said(&expected, text), what);
+            assert_eq!(check_message(&expected, text), message);
         }
     }
 
     #[test]
-    fn parts_patterns_and_lines_in_any_order() {
-        assert_eq!(said(&Expected::contains("beta"), "alphabetabeta"), "right");
+    fn matches_substrings_patterns_and_unordered_lines() {
         assert_eq!(
-            said(&Expected::contains("gamma"), "x"),
+            check_message(&ExpectedText::contains("beta"), "alphabetabeta"),
+            "right"
+        );
+        assert_eq!(
+            check_message(&ExpectedText::contains("gamma"), "x"),
             r#"found "x", expected text containing "gamma""#
         );
-        let pattern = Expected::Matches(Regex::new("^k[12]=").expect("a pattern"));
-        assert_eq!(said(&pattern, "k2=3"), "right");
+        let pattern = ExpectedText::Matches(Regex::new("^k[12]=").expect("the pattern is valid"));
+        assert_eq!(check_message(&pattern, "k2=3"), "right");
         assert_eq!(
-            said(&pattern, "k3=3"),
+            check_message(&pattern, "k3=3"),
             r#"found "k3=3", expected text matching /^k[12]=/"#
         );
-        let lines = Expected::lines("b\na");
-        assert_eq!(said(&lines, "a\nb\n"), "right");
-        assert!(said(&lines, "a\nc").ends_with(r#": "b" is missing"#));
-        assert!(said(&lines, "a\na\nb").starts_with("found"));
+        let lines = ExpectedText::lines("b\na");
+        assert_eq!(check_message(&lines, "a\nb\n"), "right");
+        assert!(check_message(&lines, "a\nc").ends_with(r#": "b" is missing"#));
+        assert!(check_message(&lines, "a\na\nb").starts_with("found"));
     }
 }

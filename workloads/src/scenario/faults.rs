@@ -1,17 +1,17 @@
-//! What happens to programs and links, as it is written.
+//! Deserialization and validation of `[[cut]]` and `[[fault]]` tables.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::names::is_process;
-use super::traffic::request_pattern;
-use super::{Begin, Disturbance, LinkFlaw, Loss, Scenario, ScenarioFault};
-use crate::options::{LONGEST_S, MOST_OFTEN};
-use crate::toml_file::At;
+use super::names::validate_process_name;
+use super::traffic::compile_request_pattern;
+use super::{FailureMode, FaultTrigger, LinkFault, Scenario, ScenarioFault, ScheduledFault};
+use crate::options::{MAX_DURATION_S, MAX_RATE};
+use crate::toml_file::TableCursor;
 
 /// Blocks all traffic on a link.
 #[derive(Deserialize, JsonSchema)]
-pub(super) struct Cut {
+pub(super) struct RawCut {
     /// The process that opens the connections.
     #[schemars(example = &"peer0")]
     from: String,
@@ -20,101 +20,120 @@ pub(super) struct Cut {
     to: String,
     /// Start time, in seconds after all background processes are ready. By default, the link is cut
     /// from the start.
-    #[schemars(range(min = 0, max = LONGEST_S))]
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
     at_s: Option<f64>,
     /// Time at which the link is healed, measured like `at_s`. By default, it is never healed.
-    #[schemars(range(min = 0, max = LONGEST_S))]
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
     heal_s: Option<f64>,
     #[serde(default)]
-    how: Loss,
+    how: FailureMode,
 }
 
 #[derive(Deserialize, JsonSchema)]
-pub(super) struct Fault {
+pub(super) struct RawFault {
     #[serde(flatten)]
     fault: ScenarioFault,
     /// Start time, in seconds after all background processes are ready. By default, the fault is
     /// active from the start.
-    #[schemars(range(min = 0, max = LONGEST_S))]
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
     at_s: Option<f64>,
     /// Starts the fault after a given number of HTTP responses on a link.
-    after_responses: Option<AfterResponses>,
+    after_responses: Option<RawAfterResponses>,
     /// Duration in seconds, after which a killed process restarts. By default, the fault lasts
     /// until the run ends.
-    #[schemars(range(min = 0, max = LONGEST_S))]
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
     for_s: Option<f64>,
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct AfterResponses {
+struct RawAfterResponses {
     /// The process that sends the requests.
     from: String,
     /// The process that responds.
     to: String,
     /// Number of responses.
-    #[schemars(range(min = 1, max = MOST_OFTEN))]
+    #[schemars(range(min = 1, max = MAX_RATE))]
     count: u64,
     /// If set, only 2xx responses to requests that match this regular expression count. It is
     /// matched against "METHOD PATH", a newline and the body.
     request: Option<String>,
 }
 
-impl Cut {
-    pub(super) fn read(self, at: &mut At<'_, '_>, scenario: &Scenario) -> Disturbance {
+impl RawCut {
+    /// Validates the table and converts it to a scheduled fault. Reports errors through `at`.
+    pub(super) fn resolve(
+        self,
+        at: &mut TableCursor<'_, '_>,
+        scenario: &Scenario,
+    ) -> ScheduledFault {
         let for_s = self.heal_s.map(|heal_s| heal_s - self.at_s.unwrap_or(0.0));
         if for_s.is_some_and(|for_s| for_s <= 0.0) {
             let message = "`heal_s` must be greater than `at_s` (both are measured from the \
                            start)";
             at.error("heal_s", message);
         }
-        let fault = Fault {
+        let fault = RawFault {
             fault: ScenarioFault::Link {
                 from: self.from,
                 to: self.to,
-                flaw: LinkFlaw::Cut { how: self.how },
+                flaw: LinkFault::Cut { how: self.how },
             },
             at_s: self.at_s,
             after_responses: None,
             for_s,
         };
-        fault.read(at, scenario)
+        fault.resolve(at, scenario)
     }
 }
 
-impl Fault {
-    pub(super) fn read(self, at: &mut At<'_, '_>, scenario: &Scenario) -> Disturbance {
+impl RawFault {
+    /// Validates the table and converts it to a scheduled fault. Reports errors through `at`.
+    pub(super) fn resolve(
+        self,
+        at: &mut TableCursor<'_, '_>,
+        scenario: &Scenario,
+    ) -> ScheduledFault {
         match &self.fault {
-            ScenarioFault::Link { from, to, .. } => is_link(at, "from", (from, to), scenario),
+            ScenarioFault::Link { from, to, .. } => validate_link(at, "from", (from, to), scenario),
             ScenarioFault::Signal { process, .. } => {
-                is_process(at, "process", process, scenario);
+                validate_process_name(at, "process", process, scenario);
             }
         }
         if self.at_s.is_some() && self.after_responses.is_some() {
             let message = "`at_s` and `after_responses` cannot be used together";
             at.error("after_responses", message);
         }
-        let begins = match (self.after_responses, self.at_s) {
+        let trigger = match (self.after_responses, self.at_s) {
             (Some(after), _) => {
-                is_link(at, "after_responses", (&after.from, &after.to), scenario);
-                Begin::AfterResponses {
-                    request: request_pattern(at, "after_responses", after.request.as_deref()),
+                validate_link(at, "after_responses", (&after.from, &after.to), scenario);
+                FaultTrigger::AfterResponses {
+                    request: compile_request_pattern(
+                        at,
+                        "after_responses",
+                        after.request.as_deref(),
+                    ),
                     from: after.from,
                     to: after.to,
                     count: after.count,
                 }
             }
-            (None, Some(at_s)) => Begin::AfterSeconds(at_s),
-            (None, None) => Begin::Always,
+            (None, Some(at_s)) => FaultTrigger::AfterSeconds(at_s),
+            (None, None) => FaultTrigger::AtStart,
         };
-        Disturbance {
+        ScheduledFault {
             fault: self.fault,
-            begins,
-            lasts_s: self.for_s,
+            trigger,
+            duration_s: self.for_s,
         }
     }
 }
 
-fn is_link(at: &mut At<'_, '_>, key: &str, (from, to): (&str, &str), scenario: &Scenario) {
+fn validate_link(
+    at: &mut TableCursor<'_, '_>,
+    key: &str,
+    (from, to): (&str, &str),
+    scenario: &Scenario,
+) {
     if !scenario.links().any(|link| link == (from, to)) {
         let is_client = scenario.clients().iter().any(|client| client.name == from);
         let list = if is_client { "to" } else { "needs" };

@@ -1,9 +1,9 @@
-//! Scenarios: clusters of different programs that talk over TCP, what happens to their links, and
-//! what they must have done in the end.
+//! Scenarios: clusters of programs that communicate over TCP, with scheduled faults and final
+//! checks.
 //!
-//! A scenario is a TOML file; [`Scenario::parse`] reads one and reports everything that is wrong
-//! with it. Nothing here runs anything: [`environment`](Process::environment) says what a program
-//! finds in its environment, [`Expected::judge`] whether a text is what was expected.
+//! A scenario is a TOML file. [`Scenario::parse`] parses one and reports all of its errors. This
+//! module does not run anything. [`environment`](Process::environment) computes the environment
+//! variables of a process, and [`ExpectedText::check`] compares output with the expected text.
 
 mod built_in;
 mod checks;
@@ -24,33 +24,34 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::options::{LEAST, LONGEST_S, MOST_OFTEN};
+use crate::options::{MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
 use crate::quorum_kv::{ClientSetup, Settings};
-use crate::toml_file::{FileErrors, number, schema_of};
+use crate::toml_file::{FileErrors, number, strict_schema};
 
-pub use built_in::{BUILT_IN, BuiltIn, built_in};
-pub use environment::Peer;
-pub use expected::{Expected, Mismatch};
-pub use traffic::Traffic;
+pub use built_in::{BUILT_IN, BuiltInScenario, built_in};
+pub use environment::PeerAddress;
+pub use expected::{ExpectedText, Mismatch};
+pub use traffic::TrafficCondition;
 
-/// A cluster, its faults and its checks.
+/// A cluster of processes, with its faults and checks.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Scenario {
-    /// Its name on the command line and in documents.
+    /// The name used on the command line and in reports.
     pub name: String,
-    /// One line for lists.
+    /// A one-line description, shown in listings.
     pub title: String,
-    /// The file that it was read from.
+    /// The TOML source of the scenario.
     pub text: String,
-    /// The programs, in the order of the file.
+    /// The processes, in file order.
     pub processes: Vec<Process>,
-    /// What lies in their directories before anything starts.
-    pub files: Vec<GivenFile>,
-    /// What happens to them and to their links.
-    pub disturbances: Vec<Disturbance>,
-    /// What must hold in the end.
+    /// The files to create before any process starts.
+    pub files: Vec<FixtureFile>,
+    /// The faults to inject into processes and links.
+    pub faults: Vec<ScheduledFault>,
+    /// The conditions that must hold at the end of the run.
     pub checks: Vec<Check>,
-    /// What clients of the harness do, and what is judged by it. There is this or a check.
+    /// The workload that the harness's clients run and check. A scenario has a workload, at least
+    /// one check, or both.
     pub workload: Option<Settings>,
 }
 
@@ -78,13 +79,14 @@ pub struct Process {
     /// `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT`.
     #[serde(default)]
     pub needs: Vec<String>,
-    /// Programs that it knows by another name: that name, and the program's own.
+    /// Link redirections, as pairs of a name in `needs` and the process that receives the
+    /// connections instead.
     #[serde(skip)]
     pub calls: Vec<(String, String)>,
     /// Number of ports to listen on, passed in `PORT` and in `PORTS` (comma-separated). Defaults to
     /// 1 if another process needs this one.
     #[serde(default)]
-    #[schemars(range(min = 0, max = MOST_PORTS))]
+    #[schemars(range(min = 0, max = MAX_PORTS))]
     pub ports: usize,
     /// Whether the process runs in the background until the scenario ends. Defaults to true if it
     /// listens on a port.
@@ -92,11 +94,11 @@ pub struct Process {
     pub is_background: bool,
     /// Timeout for the process to start accepting connections, in seconds.
     #[serde(default = "number::<10, f64>")]
-    #[schemars(range(min = 0, max = LONGEST_S))]
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
     pub ready_s: f64,
     /// Timeout for a foreground process to exit, in seconds.
     #[serde(default = "number::<30, f64>")]
-    #[schemars(range(min = 0, max = LONGEST_S))]
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
     pub timeout_s: f64,
     /// Whether the process may still be running after `timeout_s`. If true, it is stopped without
     /// causing a failure.
@@ -107,12 +109,12 @@ pub struct Process {
     pub env: BTreeMap<String, String>,
 }
 
-/// The most ports that a process can listen on: all processes share the free ports of the machine.
-const MOST_PORTS: usize = 100;
+/// Maximum number of ports per process. All processes share the host's free ports.
+const MAX_PORTS: usize = 100;
 
 /// A file that the scenario creates. It overwrites any submitted file at the same path.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-pub struct GivenFile {
+pub struct FixtureFile {
     /// The file's path, relative to --dir.
     #[schemars(example = "client/names.txt")]
     pub path: String,
@@ -124,16 +126,16 @@ pub struct GivenFile {
     times: usize,
 }
 
-/// A fault that the scenario orders.
+/// A fault with its trigger and duration.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Disturbance {
-    /// What is done.
+pub struct ScheduledFault {
+    /// The fault to inject.
     pub fault: ScenarioFault,
-    /// When it begins.
-    pub begins: Begin,
-    /// After how many seconds it is healed; never if this is not said. A process that was killed is
-    /// started again then.
-    pub lasts_s: Option<f64>,
+    /// The condition that starts the fault.
+    pub trigger: FaultTrigger,
+    /// The time until the fault heals, in seconds, or `None` if it never heals. Healing restarts a
+    /// killed process.
+    pub duration_s: Option<f64>,
 }
 
 /// A fault on a link or a process.
@@ -150,7 +152,7 @@ pub enum ScenarioFault {
         to: String,
         /// The kind of link fault.
         #[serde(flatten)]
-        flaw: LinkFlaw,
+        flaw: LinkFault,
     },
     /// A signal sent to a process.
     Signal {
@@ -176,27 +178,27 @@ pub enum Signal {
 /// A link fault.
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "lowercase")]
-pub enum LinkFlaw {
+pub enum LinkFault {
     /// Blocks all traffic.
     Cut {
         /// How the failure appears to the client: reset, close or no response.
         #[serde(default)]
-        how: Loss,
+        how: FailureMode,
     },
     /// Adds latency.
     Delay {
         /// Added latency in each direction, in milliseconds.
-        #[schemars(range(min = LEAST, max = MOST_OFTEN), example = 100)]
+        #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE), example = 100)]
         latency_ms: f64,
     },
     /// Drops a fraction of the connections.
     Loss {
         /// Probability that a connection is dropped, from 0 to 1.
-        #[schemars(range(min = LEAST, max = 1), example = 0.2)]
+        #[schemars(range(min = MIN_POSITIVE, max = 1), example = 0.2)]
         probability: f64,
         /// How the failure appears to the client: reset, close or no response.
         #[serde(default)]
-        how: Loss,
+        how: FailureMode,
         /// Number of bytes to deliver in one direction before the connection is dropped. With 0, no
         /// data is delivered.
         #[serde(default)]
@@ -207,7 +209,7 @@ pub enum LinkFlaw {
     /// Limits bandwidth.
     Slow {
         /// Maximum bytes per second in each direction.
-        #[schemars(range(min = LEAST, max = MOST_OFTEN), example = 1000)]
+        #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE), example = 1000)]
         bytes_per_s: f64,
     },
 }
@@ -215,7 +217,7 @@ pub enum LinkFlaw {
 /// How a failed connection appears to the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Loss {
+pub enum FailureMode {
     /// The connection is reset.
     #[default]
     Reset,
@@ -225,39 +227,39 @@ pub enum Loss {
     Close,
 }
 
-/// When a fault begins.
+/// The condition that starts a fault.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Begin {
-    /// Before any program starts.
-    Always,
-    /// Seconds after all programs in the background were ready.
+pub enum FaultTrigger {
+    /// The fault is active before any process starts.
+    AtStart,
+    /// The fault starts this many seconds after all background processes are ready.
     AfterSeconds(f64),
-    /// When this number of answers has come back on a link.
+    /// The fault starts after a number of HTTP responses on a link.
     AfterResponses {
-        /// Who asks,
+        /// The process that sends the requests.
         from: String,
-        /// and who answers.
+        /// The process that responds.
         to: String,
-        /// Of HTTP; from 1.
+        /// The number of responses, at least 1.
         count: u64,
         /// If set, only 2xx responses to requests that match it count.
-        request: Option<Expected>,
+        request: Option<ExpectedText>,
     },
 }
 
-/// Something that must hold.
+/// A condition that must hold at the end of a scenario.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Check {
-    /// What it is, in a few words.
+    /// A short description of the expected result.
     pub name: String,
-    /// What it is worth.
+    /// The points awarded if the check passes.
     pub points: u32,
-    /// What is looked at.
-    pub subject: Subject,
-    /// How long it may take to become true after the last program in the foreground has ended, in
+    /// The condition to check.
+    pub target: CheckTarget,
+    /// Maximum time to wait for the check to pass after the last foreground process exits, in
     /// seconds.
     pub within_s: f64,
-    /// Whether the check passes when its subject does not hold.
+    /// Whether the check is inverted, so that it passes if the condition does not hold.
     pub is_negated: bool,
     /// Whether the run earns no points at all when the check fails.
     pub is_required: bool,
@@ -265,79 +267,82 @@ pub struct Check {
     pub explanation: Option<String>,
 }
 
-/// What a check looks at.
+/// The target of a check, with its expected value.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Subject {
-    /// What a file holds.
+pub enum CheckTarget {
+    /// The contents of a file.
     File {
-        /// Below the directory of all programs.
+        /// The path, relative to the program directory (`--dir`).
         path: String,
-        /// What it must hold.
-        expected: Expected,
+        /// The expected contents.
+        expected: ExpectedText,
     },
-    /// How a program in the foreground ended.
+    /// The exit code of a foreground process.
     Exit {
-        /// Which.
+        /// The name of the process.
         process: String,
-        /// With this code.
+        /// The expected exit code.
         code: i32,
     },
-    /// What a program answers to a GET.
+    /// The response to an HTTP GET request.
     Http {
-        /// Which; asked directly, without faults.
+        /// The name of the process. The request bypasses the links, so faults do not affect it.
         process: String,
-        /// The path, with its slash.
+        /// The request path, including the leading slash.
         path: String,
-        /// The status that it must have,
+        /// The expected status code.
         status: u16,
-        /// and the body.
-        expected: Option<Expected>,
+        /// The expected body, if it is checked.
+        expected: Option<ExpectedText>,
     },
-    /// Traffic that must all have crossed the links.
-    Traffic(Vec<Traffic>),
+    /// Traffic conditions, all of which must be met.
+    Traffic(Vec<TrafficCondition>),
 }
 
 impl Process {
-    /// Who it is that this process calls so.
+    /// Resolves a name in `needs` to the process that receives the connections, applying `[[call]]`
+    /// redirections.
     #[must_use]
-    pub fn really<'a>(&'a self, called: &'a str) -> &'a str {
-        let call = self.calls.iter().find(|(name, _)| name == called);
-        call.map_or(called, |(_, is)| is)
+    pub fn resolve_peer<'a>(&'a self, peer: &'a str) -> &'a str {
+        let call = self.calls.iter().find(|(name, _)| name == peer);
+        call.map_or(peer, |(_, target)| target)
     }
 }
 
 impl Scenario {
-    /// Reads a scenario.
+    /// Parses a scenario from TOML.
     ///
     /// # Errors
-    /// Everything that is wrong with the file, in the order of its lines.
+    ///
+    /// Returns all errors in the file, in line order.
     pub fn parse(text: &str) -> Result<Self, FileErrors> {
-        read::read(text, &crate::registry::workload_by_name)
+        read::parse(text, &crate::registry::workload_by_name)
     }
 
-    /// The same for a scenario that may name a workload file, which `find` reads.
+    /// Parses a scenario that may refer to a workload file, which `find` loads.
     ///
     /// # Errors
+    ///
     /// See [`Self::parse`].
     pub fn parse_with(
         text: &str,
-        find: crate::workload_file::Find<'_>,
+        find: crate::workload_file::WorkloadResolver<'_>,
     ) -> Result<Self, FileErrors> {
-        read::read(text, find)
+        read::parse(text, find)
     }
 
-    /// The process of this name.
+    /// Returns the process with this name.
     #[must_use]
     pub fn process(&self, name: &str) -> Option<&Process> {
         self.processes.iter().find(|process| process.name == name)
     }
 
-    /// Every link: the client and the server of its connections, by their own names. Those of
-    /// clients come last, in the order of [`clients`](Self::clients).
+    /// Returns every link as a `(from, to)` pair of names, with redirections resolved. The links of
+    /// workload clients come last, in the order of [`clients`](Self::clients).
     pub fn links(&self) -> impl Iterator<Item = (&str, &str)> {
         let programs = self.processes.iter().flat_map(|process| {
             let needs = process.needs.iter();
-            needs.map(|to| (process.name.as_str(), process.really(to)))
+            needs.map(|to| (process.name.as_str(), process.resolve_peer(to)))
         });
         let clients = self.clients().iter().flat_map(|client| {
             let to = client.to.iter();
@@ -346,28 +351,28 @@ impl Scenario {
         programs.chain(clients)
     }
 
-    /// Runs this command in the place of everything in the background, which is not built then.
-    pub fn run_instead(&mut self, command: &[String]) {
+    /// Replaces the command of every background process and removes its build step.
+    pub fn override_command(&mut self, command: &[String]) {
         for process in self.processes.iter_mut().filter(|p| p.is_background) {
             process.build.clear();
             process.command = command.to_vec();
         }
     }
 
-    /// Whether some of its programs run in the foreground.
+    /// Returns whether any process runs in the foreground.
     #[must_use]
     pub fn has_foreground(&self) -> bool {
         self.processes.iter().any(|process| !process.is_background)
     }
 
-    /// The clients of the workload, if there is one.
+    /// Returns the clients of the workload, or an empty slice if there is no workload.
     #[must_use]
     pub fn clients(&self) -> &[ClientSetup] {
         let clients = self.workload.as_ref();
         clients.map_or(&[], |workload| &workload.clients)
     }
 
-    /// The sum of all points, of checks and of the workload.
+    /// Returns the total points of the checks and the workload.
     #[must_use]
     pub fn max_points(&self) -> u32 {
         let workload = self.workload.as_ref();
@@ -376,8 +381,8 @@ impl Scenario {
     }
 }
 
-/// The JSON Schema of scenario files, for editors.
+/// Returns the JSON Schema of scenario files, for use in editors.
 #[must_use]
 pub fn schema() -> serde_json::Value {
-    schema_of::<read::ScenarioFile>()
+    strict_schema::<read::ScenarioFile>()
 }

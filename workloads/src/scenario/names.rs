@@ -1,19 +1,25 @@
-//! Names and paths that must be known to a scenario.
+//! Validation of the process names and paths in a scenario.
 
 use super::Scenario;
-use crate::options::unknown;
-use crate::toml_file::At;
+use crate::options::unknown_name_message;
+use crate::toml_file::TableCursor;
 
-/// There must be a process of this name.
-pub(super) fn is_process(at: &mut At<'_, '_>, key: &str, name: &str, scenario: &Scenario) {
+/// Reports an error at `key` unless the scenario has a process with this name.
+pub(super) fn validate_process_name(
+    at: &mut TableCursor<'_, '_>,
+    key: &str,
+    name: &str,
+    scenario: &Scenario,
+) {
     if scenario.process(name).is_none() {
         let known = scenario.processes.iter().map(|p| p.name.as_str());
-        at.error(key, unknown("process", name, known));
+        at.error(key, unknown_name_message("process", name, known));
     }
 }
 
-/// A path must not lead out of the directory of all programs.
-pub(super) fn inside(at: &mut At<'_, '_>, key: &str, path: &str) {
+/// Reports an error at `key` if `path` is absolute or contains `..`, and so could leave the program
+/// directory.
+pub(super) fn validate_relative_path(at: &mut TableCursor<'_, '_>, key: &str, path: &str) {
     if path.starts_with('/') || path.split('/').any(|part| part == "..") {
         let message = format!("path `{path}` is outside the program directory (--dir)");
         at.error(key, message);

@@ -1,20 +1,20 @@
-//! Reading a scenario from TOML.
+//! Parses a scenario from TOML.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::checks::WrittenCheck;
-use super::faults::{Cut, Fault};
-use super::names::{inside, is_process};
-use super::workload::{no_workload, of_file, workload};
-use super::{GivenFile, Process, Scenario};
-use crate::options::unknown;
+use super::checks::RawCheck;
+use super::faults::{RawCut, RawFault};
+use super::names::{validate_process_name, validate_relative_path};
+use super::workload::{apply_workload_file, resolve_workload, validate_without_workload};
+use super::{FixtureFile, Process, Scenario};
+use crate::options::unknown_name_message;
 use crate::quorum_kv::{ClientSetup, NAME, Settings};
-use crate::toml_file::{At, FileErrors, TomlFile};
-use crate::workload_file::Find;
+use crate::toml_file::{FileErrors, TableCursor, TomlFile};
+use crate::workload_file::WorkloadResolver;
 
-/// A scenario is no place for larger files.
-const MAX_BYTES: usize = 64 * 1024 * 1024;
+/// Maximum size of a `[[file]]` after its text has been repeated.
+const MAX_FILE_BYTES: usize = 64 * 1024 * 1024;
 
 /// A scenario file: a cluster of processes, with its faults and checks.
 #[derive(Deserialize, JsonSchema)]
@@ -23,26 +23,26 @@ const MAX_BYTES: usize = 64 * 1024 * 1024;
     {"properties": {"scenario": {"required": ["workload"]}}},
 ]}]))]
 pub(super) struct ScenarioFile {
-    scenario: Head,
+    scenario: RawHeader,
     process: Vec<Process>,
     #[serde(default)]
-    file: Vec<GivenFile>,
+    file: Vec<FixtureFile>,
     #[serde(default)]
-    call: Vec<Call>,
+    call: Vec<RawRedirect>,
     #[serde(default)]
     workload: Settings,
     #[serde(default)]
     client: Vec<ClientSetup>,
     #[serde(default)]
-    cut: Vec<Cut>,
+    cut: Vec<RawCut>,
     #[serde(default)]
-    fault: Vec<Fault>,
+    fault: Vec<RawFault>,
     #[serde(default)]
-    check: Vec<WrittenCheck>,
+    check: Vec<RawCheck>,
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Head {
+struct RawHeader {
     /// The scenario's name, used in tables and reports.
     #[schemars(example = "my-cluster")]
     name: String,
@@ -56,7 +56,7 @@ struct Head {
 
 /// Redirects one of a process's links to a different process.
 #[derive(Deserialize, JsonSchema)]
-struct Call {
+struct RawRedirect {
     /// The process whose link is redirected.
     #[schemars(example = &"peer1")]
     process: String,
@@ -68,68 +68,70 @@ struct Call {
     is: String,
 }
 
-pub(super) fn read(text: &str, find: Find<'_>) -> Result<Scenario, FileErrors> {
-    TomlFile::read(text, |file, mut written: ScenarioFile| {
-        processes(file, &mut written.process, &written.client);
-        files(file, &mut written.file);
-        let head = written.scenario;
+/// Parses and validates a scenario. `find` loads the workload file that it refers to, if any.
+pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, FileErrors> {
+    TomlFile::parse(text, |file, mut raw: ScenarioFile| {
+        resolve_processes(file, &mut raw.process, &raw.client);
+        expand_files(file, &mut raw.file);
+        let header = raw.scenario;
         let mut scenario = Scenario {
-            title: head.title.unwrap_or_else(|| head.name.clone()),
-            name: head.name,
+            title: header.title.unwrap_or_else(|| header.name.clone()),
+            name: header.name,
             text: text.to_owned(),
-            processes: written.process,
-            files: written.file,
-            disturbances: Vec::new(),
+            processes: raw.process,
+            files: raw.file,
+            faults: Vec::new(),
             checks: Vec::new(),
             workload: None,
         };
-        written.workload.mapping = written.workload.written.read(file);
-        match head
+        raw.workload.mapping = raw.workload.written.parse(file);
+        match header
             .workload
             .as_deref()
             .filter(|name| *name != NAME)
             .map(|name| match name.contains(['.', '/']) {
                 true => find(name),
-                false => Err(crate::options::unknown(
+                false => Err(crate::options::unknown_name_message(
                     "workload",
                     name,
                     [NAME].into_iter(),
                 )),
             }) {
-            Some(Ok(found)) => of_file(file, &mut written.workload, found),
-            Some(Err(error)) => file.at("scenario").error("workload", error),
+            Some(Ok(found)) => apply_workload_file(file, &mut raw.workload, found),
+            Some(Err(error)) => file.cursor("scenario").error("workload", error),
             None => {}
         }
-        scenario.workload = match head.workload {
-            Some(_) => Some(workload(file, written.workload, written.client, &scenario)),
-            None => no_workload(file),
+        scenario.workload = match header.workload {
+            Some(_) => Some(resolve_workload(file, raw.workload, raw.client, &scenario)),
+            None => validate_without_workload(file),
         };
-        for (i, call) in written.call.into_iter().enumerate() {
-            call.read(&mut file.at(&format!("call.{i}")), &mut scenario);
+        for (i, call) in raw.call.into_iter().enumerate() {
+            call.apply(&mut file.cursor(&format!("call.{i}")), &mut scenario);
         }
-        for (i, cut) in written.cut.into_iter().enumerate() {
-            let cut = cut.read(&mut file.at(&format!("cut.{i}")), &scenario);
-            scenario.disturbances.push(cut);
+        for (i, cut) in raw.cut.into_iter().enumerate() {
+            let cut = cut.resolve(&mut file.cursor(&format!("cut.{i}")), &scenario);
+            scenario.faults.push(cut);
         }
-        for (i, fault) in written.fault.into_iter().enumerate() {
-            let fault = fault.read(&mut file.at(&format!("fault.{i}")), &scenario);
-            scenario.disturbances.push(fault);
+        for (i, fault) in raw.fault.into_iter().enumerate() {
+            let fault = fault.resolve(&mut file.cursor(&format!("fault.{i}")), &scenario);
+            scenario.faults.push(fault);
         }
-        for (i, check) in written.check.into_iter().enumerate() {
-            let check = check.read(&mut file.at(&format!("check.{i}")), &scenario);
+        for (i, check) in raw.check.into_iter().enumerate() {
+            let check = check.resolve(&mut file.cursor(&format!("check.{i}")), &scenario);
             scenario.checks.extend(check);
         }
         scenario
     })
 }
 
-fn processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetup]) {
+/// Validates the processes and fills in the defaults that depend on other tables.
+fn resolve_processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetup]) {
     let names: Vec<String> = all.iter().map(|process| process.name.clone()).collect();
-    let asked = clients.iter().flat_map(|client| &client.to);
-    let asked = all.iter().flat_map(|process| &process.needs).chain(asked);
-    let asked: Vec<String> = asked.cloned().collect();
+    let targets = clients.iter().flat_map(|client| &client.to);
+    let targets = all.iter().flat_map(|process| &process.needs).chain(targets);
+    let targets: Vec<String> = targets.cloned().collect();
     for (i, process) in all.iter_mut().enumerate() {
-        let (at, name) = (&mut file.at(&format!("process.{i}")), &process.name);
+        let (at, name) = (&mut file.cursor(&format!("process.{i}")), &process.name);
         if names[..i].contains(name) {
             let message = format!("duplicate process name `{name}`");
             at.error("name", message);
@@ -138,12 +140,13 @@ fn processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetu
             if needed == name {
                 at.error("needs", format!("`{name}` cannot list itself in `needs`"));
             } else if !names.contains(needed) {
-                let message = unknown("process", needed, names.iter().map(String::as_str));
+                let message =
+                    unknown_name_message("process", needed, names.iter().map(String::as_str));
                 at.error("needs", message);
             }
         }
-        let is_needed = asked.contains(name);
-        if !at.has("ports") {
+        let is_needed = targets.contains(name);
+        if !at.contains_key("ports") {
             process.ports = usize::from(is_needed);
         } else if process.ports == 0 && is_needed {
             let message = format!(
@@ -152,42 +155,43 @@ fn processes(file: &mut TomlFile<'_>, all: &mut [Process], clients: &[ClientSetu
             );
             at.error("ports", message);
         }
-        if !at.has("background") {
+        if !at.contains_key("background") {
             process.is_background = process.ports > 0;
         }
         if process.dir.is_empty() {
             process.dir.clone_from(name);
         }
-        inside(at, "dir", &process.dir);
+        validate_relative_path(at, "dir", &process.dir);
         if let Some(copy) = &process.copy {
             process.dir = format!("{copy}/{}", process.dir);
         }
     }
 }
 
-fn files(file: &mut TomlFile<'_>, all: &mut [GivenFile]) {
+/// Validates the `[[file]]` tables and repeats the text of each `times` times.
+fn expand_files(file: &mut TomlFile<'_>, all: &mut [FixtureFile]) {
     for i in 0..all.len() {
-        let (above, rest) = all.split_at_mut(i);
-        let (at, given) = (&mut file.at(&format!("file.{i}")), &mut rest[0]);
-        inside(at, "path", &given.path);
-        if above.iter().any(|other| other.path == given.path) {
-            at.error("path", format!("duplicate file path `{}`", given.path));
+        let (earlier, rest) = all.split_at_mut(i);
+        let (at, fixture) = (&mut file.cursor(&format!("file.{i}")), &mut rest[0]);
+        validate_relative_path(at, "path", &fixture.path);
+        if earlier.iter().any(|other| other.path == fixture.path) {
+            at.error("path", format!("duplicate file path `{}`", fixture.path));
         }
-        let bytes = given.text.len().saturating_mul(given.times);
-        if bytes > MAX_BYTES {
-            let message = format!("file too large: {bytes} bytes (the limit is {MAX_BYTES})");
+        let bytes = fixture.text.len().saturating_mul(fixture.times);
+        if bytes > MAX_FILE_BYTES {
+            let message = format!("file too large: {bytes} bytes (the limit is {MAX_FILE_BYTES})");
             at.error("times", message);
         } else {
-            given.text = given.text.repeat(given.times);
+            fixture.text = fixture.text.repeat(fixture.times);
         }
     }
 }
 
-impl Call {
-    fn read(self, at: &mut At<'_, '_>, scenario: &mut Scenario) {
+impl RawRedirect {
+    fn apply(self, at: &mut TableCursor<'_, '_>, scenario: &mut Scenario) {
         let Self { process, name, is } = self;
-        is_process(at, "process", &process, scenario);
-        is_process(at, "is", &is, scenario);
+        validate_process_name(at, "process", &process, scenario);
+        validate_process_name(at, "is", &is, scenario);
         if is == process {
             at.error("is", format!("`{is}` cannot call itself"));
         }

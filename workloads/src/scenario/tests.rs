@@ -1,10 +1,10 @@
-//! Reading scenarios: what is right is read, what is wrong is named.
+//! Tests for parsing scenarios and for the errors in invalid ones.
 
 use serde_json::Value;
 
 use super::*;
 
-const HEAD: &str = r#"
+const BASE: &str = r#"
 [scenario]
 name = "quorum-kv"
 
@@ -29,19 +29,21 @@ needs = ["peer0", "peer1"]
 const CHECK: &str = "[[check]]\nname = 'c'\nfile = 'client/result.txt'\nequals = 'x'\n";
 
 fn parse(rest: &str) -> Scenario {
-    let text = format!("{HEAD}{rest}{CHECK}");
+    let text = format!("{BASE}{rest}{CHECK}");
     Scenario::parse(&text).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// The messages, without the lines that they quote.
-fn wrong(rest: &str) -> Vec<String> {
-    let text = format!("{HEAD}{rest}{CHECK}");
-    let errors = Scenario::parse(&text).expect_err("is wrong").errors;
+/// Returns the error messages, without the quoted source lines.
+fn error_messages(rest: &str) -> Vec<String> {
+    let text = format!("{BASE}{rest}{CHECK}");
+    let errors = Scenario::parse(&text)
+        .expect_err("the scenario is invalid")
+        .errors;
     errors.into_iter().map(|error| error.message).collect()
 }
 
 #[test]
-fn what_is_not_said_follows_from_the_rest() {
+fn omitted_keys_get_defaults() {
     let scenario = parse("");
     let [peer0, peer1, client] = &scenario.processes[..] else {
         panic!("{scenario:?}");
@@ -68,7 +70,7 @@ fn what_is_not_said_follows_from_the_rest() {
 }
 
 #[test]
-fn a_process_may_reach_somebody_under_another_name() {
+fn call_redirects_link() {
     let scenario = parse(
         "[[call]]\nprocess='client'\nname='peer0'\nis='peer1'\n\
          [[call]]\nprocess='client'\nname='peer1'\nis='peer0'\n\
@@ -82,7 +84,7 @@ fn a_process_may_reach_somebody_under_another_name() {
 }
 
 #[test]
-fn faults_say_when_and_where() {
+fn parses_fault_targets_and_triggers() {
     let scenario = parse(
         "[[cut]]\nfrom='peer0'\nto='peer1'\n\
          [[cut]]\nfrom='client'\nto='peer1'\nat_s=2\nheal_s=5\nhow='blackhole'\n\
@@ -97,19 +99,25 @@ fn faults_say_when_and_where() {
     };
     let expected = [
         (
-            link("peer0", "peer1", LinkFlaw::Cut { how: Loss::Reset }),
-            Begin::Always,
+            link(
+                "peer0",
+                "peer1",
+                LinkFault::Cut {
+                    how: FailureMode::Reset,
+                },
+            ),
+            FaultTrigger::AtStart,
             None,
         ),
         (
             link(
                 "client",
                 "peer1",
-                LinkFlaw::Cut {
-                    how: Loss::BlackHole,
+                LinkFault::Cut {
+                    how: FailureMode::BlackHole,
                 },
             ),
-            Begin::AfterSeconds(2.0),
+            FaultTrigger::AfterSeconds(2.0),
             Some(3.0),
         ),
         (
@@ -117,7 +125,7 @@ fn faults_say_when_and_where() {
                 process: "peer0".to_owned(),
                 signal: Signal::Kill,
             },
-            Begin::AfterResponses {
+            FaultTrigger::AfterResponses {
                 request: None,
                 from: "client".to_owned(),
                 to: "peer1".to_owned(),
@@ -126,18 +134,18 @@ fn faults_say_when_and_where() {
             Some(1.0),
         ),
         (
-            link("client", "peer0", LinkFlaw::Delay { latency_ms: 50.0 }),
-            Begin::Always,
+            link("client", "peer0", LinkFault::Delay { latency_ms: 50.0 }),
+            FaultTrigger::AtStart,
             None,
         ),
     ];
-    let read = scenario.disturbances.into_iter();
-    let read: Vec<_> = read.map(|d| (d.fault, d.begins, d.lasts_s)).collect();
+    let read = scenario.faults.into_iter();
+    let read: Vec<_> = read.map(|d| (d.fault, d.trigger, d.duration_s)).collect();
     assert_eq!(read, expected);
 }
 
-/// What is added to a scenario, and a part of what is said about it.
-const MISTAKES: &[(&str, &str)] = &[
+/// Pairs of invalid TOML to append to a scenario and a substring of the expected error.
+const ERROR_CASES: &[(&str, &str)] = &[
     (
         "[[cut]]\nfrom='peer1'\nto='peer0'\n",
         "`peer1` does not have `peer0` in its `needs`",
@@ -231,9 +239,9 @@ const MISTAKES: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn every_mistake_is_named_with_what_to_write() {
-    for (text, expected) in MISTAKES {
-        let found = wrong(text);
+fn reports_errors_with_hints() {
+    for (text, expected) in ERROR_CASES {
+        let found = error_messages(text);
         assert!(
             found.iter().any(|message| message.contains(expected)),
             "{text}\n{found:#?}\nlacks {expected}"
@@ -242,54 +250,54 @@ fn every_mistake_is_named_with_what_to_write() {
 }
 
 #[test]
-fn files_are_laid_down_and_compared() {
+fn fixture_files_are_expanded_and_compared() {
     let scenario = parse(
         "[[file]]\npath='peer0/files/large.txt'\ntext=\"a line\\n\"\ntimes=3\n\
          [[check]]\nname='same'\nfile='client/large.txt'\nsame_as='peer0/files/large.txt'\n",
     );
     let text = "a line\na line\na line\n";
     assert_eq!(scenario.files[0].text, text);
-    let Subject::File { expected, .. } = &scenario.checks[0].subject else {
+    let CheckTarget::File { expected, .. } = &scenario.checks[0].target else {
         panic!("{scenario:?}");
     };
-    assert!(expected.judge(text).is_ok());
+    assert!(expected.check(text).is_ok());
     assert!(
-        expected.judge(text.trim_end()).is_err(),
+        expected.check(text.trim_end()).is_err(),
         "a byte is missing"
     );
 }
 
 #[test]
-fn connections_are_lost_in_the_middle_so_many_times() {
+fn parses_loss_with_byte_offset_and_count() {
     let scenario = parse(
         "[[fault]]\nkind='loss'\nfrom='client'\nto='peer0'\nprobability=1\n\
          after_bytes=100000\ncount=2\nhow='close'\n",
     );
-    let flaw = LinkFlaw::Loss {
+    let expected = LinkFault::Loss {
         probability: 1.0,
-        how: Loss::Close,
+        how: FailureMode::Close,
         after_bytes: 100_000,
         count: Some(2),
     };
-    let ScenarioFault::Link { flaw: read, .. } = scenario.disturbances[0].fault else {
+    let ScenarioFault::Link { flaw: actual, .. } = scenario.faults[0].fault else {
         panic!("{scenario:?}");
     };
-    assert_eq!(read, flaw);
+    assert_eq!(actual, expected);
 }
 
 #[test]
-fn a_scenario_without_programs_or_checks_is_none() {
-    let errors = Scenario::parse("[scenario]\nname='s'\n").expect_err("is empty");
+fn rejects_scenario_without_processes_or_checks() {
+    let errors = Scenario::parse("[scenario]\nname='s'\n").expect_err("the scenario is empty");
     let errors = errors.to_string();
     assert!(errors.contains("missing table [[process]]"), "{errors}");
     assert!(errors.contains("add a [[check]]"), "{errors}");
 }
 
 #[test]
-fn what_is_read_is_what_the_schema_allows() {
-    let validator = jsonschema::validator_for(&schema()).expect("a schema");
+fn parser_agrees_with_schema() {
+    let validator = jsonschema::validator_for(&schema()).expect("the schema is valid");
     let is_valid = |text: &str| {
-        let file: Value = toml::from_str(text).expect("TOML");
+        let file: Value = toml::from_str(text).expect("the text is valid TOML");
         validator.is_valid(&file)
     };
     let head = "[scenario]\nname='s'\n[[process]]\nname='a'\ncommand=['a']\nports=1\n\

@@ -6,20 +6,22 @@ use regex::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::names::is_process;
-use super::{Expected, Scenario};
-use crate::toml_file::At;
+use super::names::validate_process_name;
+use super::{ExpectedText, Scenario};
+use crate::toml_file::TableCursor;
 
-/// Traffic on at least one link from a program in `from` to a program in `to`.
+/// A condition that traffic crossed at least one link from a process in `from` to a process in
+/// `to`.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Traffic {
+pub struct TrafficCondition {
     from: Vec<String>,
     to: Vec<String>,
-    /// A request that got a 2xx response. If absent, any data in any protocol counts.
-    pub request: Option<Expected>,
+    /// A pattern that must match a request with a 2xx response. If absent, any data in any protocol
+    /// counts.
+    pub request: Option<ExpectedText>,
 }
 
-impl Traffic {
+impl TrafficCondition {
     /// Returns whether traffic on this link counts.
     #[must_use]
     pub fn includes(&self, (from, to): (&str, &str)) -> bool {
@@ -27,14 +29,14 @@ impl Traffic {
     }
 }
 
-impl fmt::Display for Traffic {
+impl fmt::Display for TrafficCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = match self.request {
             Some(_) => "acknowledged request",
             None => "data",
         };
         if self.from == self.to {
-            return write!(f, "{kind} between {}", checker::listed(&self.from));
+            return write!(f, "{kind} between {}", checker::format_list(&self.from));
         }
         let (from, to) = (self.from.join(" or "), self.to.join(" or "));
         write!(f, "{kind} from {from} to {to}")
@@ -56,14 +58,19 @@ pub(super) struct RawTraffic {
 }
 
 impl RawTraffic {
-    pub(super) fn read(self, at: &mut At<'_, '_>, scenario: &Scenario) -> Traffic {
+    /// Validates the table and converts it to a traffic condition. Reports errors through `at`.
+    pub(super) fn resolve(
+        self,
+        at: &mut TableCursor<'_, '_>,
+        scenario: &Scenario,
+    ) -> TrafficCondition {
         for name in self.from.iter().chain(&self.to) {
-            is_process(at, "traffic", name, scenario);
+            validate_process_name(at, "traffic", name, scenario);
         }
-        let traffic = Traffic {
+        let traffic = TrafficCondition {
             from: self.from,
             to: self.to,
-            request: request_pattern(at, "traffic", self.request.as_deref()),
+            request: compile_request_pattern(at, "traffic", self.request.as_deref()),
         };
         if !scenario.links().any(|link| traffic.includes(link)) {
             let message = format!(
@@ -77,13 +84,13 @@ impl RawTraffic {
 }
 
 /// Compiles the regular expression of a `request` key, and reports an invalid one at `key`.
-pub(super) fn request_pattern(
-    at: &mut At<'_, '_>,
+pub(super) fn compile_request_pattern(
+    at: &mut TableCursor<'_, '_>,
     key: &str,
     pattern: Option<&str>,
-) -> Option<Expected> {
+) -> Option<ExpectedText> {
     Regex::new(pattern?)
-        .map(Expected::Matches)
+        .map(ExpectedText::Matches)
         .map_err(|error| at.error(key, format!("invalid regular expression: {error}")))
         .ok()
 }

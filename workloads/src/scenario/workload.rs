@@ -1,16 +1,18 @@
-//! What clients of the harness do.
+//! Validation of the `[workload]` and `[[client]]` tables of a scenario.
 
 use super::Scenario;
-use super::names::is_process;
+use super::names::validate_process_name;
 use crate::quorum_kv::{ClientSetup, NAME, Settings};
-use crate::toml_file::{At, TomlFile};
-use crate::workload::{Judge, Workload};
+use crate::toml_file::{TableCursor, TomlFile};
+use crate::workload::{CheckKind, Workload};
 
-/// What belongs to a workload needs one, and without it there must be checks.
-pub(super) fn no_workload(file: &mut TomlFile<'_>) -> Option<Settings> {
-    let root = file.at("");
-    let [workload, client, check] = ["workload", "client", "check"].map(|key| root.has(key));
-    let head = &mut file.at("scenario");
+/// Validates a scenario that has no workload: it must have checks, and no `[workload]` or
+/// `[[client]]` tables. Always returns `None`.
+pub(super) fn validate_without_workload(file: &mut TomlFile<'_>) -> Option<Settings> {
+    let root = file.cursor("");
+    let [workload, client, check] =
+        ["workload", "client", "check"].map(|key| root.contains_key(key));
+    let head = &mut file.cursor("scenario");
     if workload || client {
         let message = format!("clients need a workload: add workload = \"{NAME}\"");
         head.error("workload", message);
@@ -22,81 +24,94 @@ pub(super) fn no_workload(file: &mut TomlFile<'_>) -> Option<Settings> {
     None
 }
 
-pub(super) fn workload(
+/// Validates the workload settings and the clients, and fills in their defaults.
+pub(super) fn resolve_workload(
     file: &mut TomlFile<'_>,
     mut settings: Settings,
     mut clients: Vec<ClientSetup>,
     scenario: &Scenario,
 ) -> Settings {
-    settings.mapping.check(file);
-    let root = file.at("");
-    let has_faults = root.has("cut") || root.has("fault");
-    let at = &mut file.at("workload");
-    if has_faults && !at.has("availability") {
+    settings.mapping.validate(file);
+    let root = file.cursor("");
+    let has_faults = root.contains_key("cut") || root.contains_key("fault");
+    let at = &mut file.cursor("workload");
+    if has_faults && !at.contains_key("availability") {
         settings.availability = 0.0;
     }
     for name in &settings.may_refuse {
-        is_process(at, "may_refuse", name, scenario);
+        validate_process_name(at, "may_refuse", name, scenario);
     }
     for i in 0..clients.len() {
-        let at = &mut file.at(&format!("client.{i}"));
-        let (above, rest) = clients.split_at_mut(i);
-        check_client(at, &rest[0], above, scenario);
-        if !at.has("reads") {
+        let at = &mut file.cursor(&format!("client.{i}"));
+        let (earlier, rest) = clients.split_at_mut(i);
+        validate_client(at, &rest[0], earlier, scenario);
+        if !at.contains_key("reads") {
             rest[0].reads = settings.read_share;
         }
     }
     if clients.is_empty() {
         let background = scenario.processes.iter().filter(|p| p.is_background);
         let background: Vec<String> = background.map(|process| process.name.clone()).collect();
-        clients = settings.clients_of(&background);
+        clients = settings.default_clients(&background);
     }
-    let some = |does: fn(&ClientSetup) -> bool| clients.iter().any(does);
+    let any_client = |predicate: fn(&ClientSetup) -> bool| clients.iter().any(predicate);
     if clients.is_empty() {
         let message = "clients have no process to connect to: set ports = 1 on a process, or list \
                        it in the `to` of a [[client]]";
-        file.at("scenario").error("workload", message);
-    } else if !some(|client| client.reads > 0.0) || !some(|client| client.reads < 1.0) {
+        file.cursor("scenario").error("workload", message);
+    } else if !any_client(|client| client.reads > 0.0) || !any_client(|client| client.reads < 1.0) {
         let message = "the workload needs both reads and writes: check `to` and `reads` in \
                        [[client]]";
-        file.at("scenario").error("workload", message);
+        file.cursor("scenario").error("workload", message);
     }
     settings.clients = clients;
     settings
 }
 
-/// Takes the messages and the level from a workload file.
-pub(super) fn of_file(file: &mut TomlFile<'_>, settings: &mut Settings, workload: &Workload) {
+/// Copies the request mappings and the consistency level from a workload file, unless the scenario
+/// overrides them.
+pub(super) fn apply_workload_file(
+    file: &mut TomlFile<'_>,
+    settings: &mut Settings,
+    workload: &Workload,
+) {
     if !workload.is_http() {
         let error = "this workload does not use HTTP (its requests have no `path`): run it with \
                      `splitbrain test`";
-        return file.at("scenario").error("workload", error);
+        return file.cursor("scenario").error("workload", error);
     }
-    let at = file.at("workload");
-    for op in workload.operations.ops.iter().filter(|op| !at.has(op.f)) {
+    let at = file.cursor("workload");
+    for op in workload
+        .operations
+        .ops
+        .iter()
+        .filter(|op| !at.contains_key(op.f))
+    {
         match op.f {
             "write" => settings.mapping.write = op.exchange.clone(),
             _ => settings.mapping.read = op.exchange.clone(),
         }
     }
-    if let (Judge::Guarantee(what), false) = (&workload.checks[0].judge, at.has("level")) {
-        settings.level = what.guarantee.level;
+    if let (CheckKind::Guarantee(spec), false) =
+        (&workload.checks[0].kind, at.contains_key("level"))
+    {
+        settings.level = spec.guarantee.level;
     }
 }
 
-fn check_client(
-    at: &mut At<'_, '_>,
+fn validate_client(
+    at: &mut TableCursor<'_, '_>,
     client: &ClientSetup,
-    above: &[ClientSetup],
+    earlier: &[ClientSetup],
     scenario: &Scenario,
 ) {
     let name = &client.name;
-    if above.iter().any(|other| other.name == *name) || scenario.process(name).is_some() {
+    if earlier.iter().any(|other| other.name == *name) || scenario.process(name).is_some() {
         let message = format!("duplicate client or process name `{name}`");
         at.error("name", message);
     }
     for to in &client.to {
-        is_process(at, "to", to, scenario);
+        validate_process_name(at, "to", to, scenario);
         if scenario.process(to).is_some_and(|p| !p.is_background) {
             let message = format!("clients cannot connect to foreground process `{to}`");
             at.error("to", message);

@@ -1,12 +1,12 @@
-//! Reading what clients of the harness do.
+//! Tests for parsing the workload and clients of a scenario.
 
 use checker::levels::Level;
 
 use super::*;
-use crate::quorum_kv::Op;
+use crate::quorum_kv::KvOp;
 
-/// Two replicas, and more of the head.
-fn text(rest: &str) -> String {
+/// Returns a scenario with two replicas, followed by `rest`.
+fn scenario_text(rest: &str) -> String {
     format!(
         "[scenario]\nname='s'\nworkload='quorum-kv'\n\
          [[process]]\nname='peer0'\ncommand=['x']\nneeds=['peer1']\n\
@@ -15,15 +15,18 @@ fn text(rest: &str) -> String {
 }
 
 fn parse(rest: &str) -> Scenario {
-    Scenario::parse(&text(rest)).unwrap_or_else(|errors| panic!("{errors}"))
+    Scenario::parse(&scenario_text(rest)).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
 #[test]
-fn what_is_not_said_has_defaults() {
+fn omitted_settings_get_defaults() {
     let scenario = parse("");
-    let settings = scenario.workload.clone().expect("a workload");
+    let settings = scenario
+        .workload
+        .clone()
+        .expect("the scenario has a workload");
     let expected = Settings {
-        clients: settings.clients_of(&["peer0".to_owned(), "peer1".to_owned()]),
+        clients: settings.default_clients(&["peer0".to_owned(), "peer1".to_owned()]),
         ..Settings::default()
     };
     assert_eq!(settings, expected);
@@ -46,7 +49,7 @@ fn what_is_not_said_has_defaults() {
 }
 
 #[test]
-fn a_store_is_asked_as_the_mapping_says() {
+fn requests_follow_the_mapping() {
     let scenario = parse(
         "[workload.write]\ninvoke={method='POST', path='/set?k={key}', body={v='{value}'}}\n\
          [workload.read]\ninvoke={method='GET', path='/get/{key}'}\n\
@@ -55,15 +58,15 @@ fn a_store_is_asked_as_the_mapping_says() {
          [[client]]\nname='r'\nto=['peer1', 'peer0']\n\
          [[cut]]\nfrom='r'\nto='peer1'\n",
     );
-    let settings = scenario.workload.expect("a workload");
+    let settings = scenario.workload.expect("the scenario has a workload");
     assert_eq!((settings.level, settings.points), (Level::Linearizable, 7));
     let shares = settings.clients.iter().map(|client| client.reads);
     assert_eq!(shares.collect::<Vec<_>>(), [0.0, 0.5]);
-    let op = |value: Option<&str>| Op {
+    let op = |value: Option<&str>| KvOp {
         key: "k1".to_owned(),
         value: value.map(str::to_owned),
     };
-    let write = settings.mapping.request(&op(Some("w-1")));
+    let write = settings.mapping.build_request(&op(Some("w-1")));
     assert_eq!(
         (
             write.method.as_str(),
@@ -76,12 +79,12 @@ fn a_store_is_asked_as_the_mapping_says() {
         write.headers,
         [("Content-Type".to_owned(), "application/json".to_owned())]
     );
-    let read = settings.mapping.request(&op(None));
+    let read = settings.mapping.build_request(&op(None));
     assert_eq!((read.path.as_str(), read.headers.len()), ("/get/k1", 0));
 }
 
-/// What stands in a file, and a part of what is said about it.
-const MISTAKES: &[(&str, &str)] = &[
+/// Pairs of invalid TOML to append to a scenario and a substring of the expected error.
+const ERROR_CASES: &[(&str, &str)] = &[
     (
         "[workload]\nlevel='linear'\n",
         "`level`: unknown value `linear`: did you mean linearizable?",
@@ -161,9 +164,11 @@ const MISTAKES: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn every_mistake_is_named() {
-    for (rest, expected) in MISTAKES {
-        let errors = Scenario::parse(&text(rest)).expect_err(rest).to_string();
+fn reports_workload_errors() {
+    for (rest, expected) in ERROR_CASES {
+        let errors = Scenario::parse(&scenario_text(rest))
+            .expect_err(rest)
+            .to_string();
         assert!(
             errors.contains(expected),
             "{rest}\n{errors}\nlacks {expected}"
@@ -172,22 +177,22 @@ fn every_mistake_is_named() {
 }
 
 #[test]
-fn somebody_has_to_be_asked() {
+fn workload_needs_a_listening_process() {
     let alone = "[scenario]\nname='s'\nworkload='quorum-kv'\n\
                  [[process]]\nname='a'\ncommand=['x']\n";
     let errors = Scenario::parse(alone)
-        .expect_err("nobody listens")
+        .expect_err("no process listens")
         .to_string();
     assert!(errors.contains("set ports = 1"), "{errors}");
-    let asked = format!("{alone}[[client]]\nname='c'\nto=['a']\n");
-    let scenario = Scenario::parse(&asked).expect("it has a port");
+    let with_client = format!("{alone}[[client]]\nname='c'\nto=['a']\n");
+    let scenario = Scenario::parse(&with_client).expect("the client's target gets a port");
     assert_eq!(scenario.processes[0].ports, 1);
 }
 
 #[test]
-fn a_workload_has_to_be_named() {
-    let without =
-        text("[[client]]\nname='c0'\nto=['peer0']\n").replace("workload='quorum-kv'\n", "");
+fn clients_need_a_known_workload() {
+    let without = scenario_text("[[client]]\nname='c0'\nto=['peer0']\n")
+        .replace("workload='quorum-kv'\n", "");
     let errors = Scenario::parse(&without)
         .expect_err("no workload")
         .to_string();
@@ -196,7 +201,7 @@ fn a_workload_has_to_be_named() {
         errors.contains("add a [[check]] or a `workload`"),
         "{errors}"
     );
-    let other = text("").replace("quorum-kv", "quorumkv");
+    let other = scenario_text("").replace("quorum-kv", "quorumkv");
     let errors = Scenario::parse(&other).expect_err("unknown").to_string();
     assert!(
         errors.contains("expected a string such as \"quorum-kv\""),

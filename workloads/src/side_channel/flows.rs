@@ -1,4 +1,5 @@
-//! Which values the operations of a workload hand over, and which they show.
+//! Describes which values the operations of a workload send to nodes, and which values their
+//! responses return.
 
 use std::collections::BTreeMap;
 
@@ -8,93 +9,97 @@ use serde_json::Value;
 use crate::operations::OpDef;
 use crate::workload::Workload;
 
-/// What a function of the history does with values.
+/// The data flow of one function in the history.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Flow {
-    pub(super) role: Role,
-    /// Whether its requests may hold anything that a node has told a client, in any encoding.
+pub(super) struct DataFlow {
+    pub(super) role: FlowRole,
+    /// Whether its requests may contain data from earlier responses, in any encoding.
     pub(super) is_opaque: bool,
 }
 
+/// The role of a function in the data flow. JSON pointers locate client-supplied values in its
+/// result.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Role {
-    /// Its result is computed, or tells nothing.
+pub(super) enum FlowRole {
+    /// The result is computed, or reveals no client-supplied values.
     #[default]
-    Silent,
-    /// Its result has values that clients gave, at a JSON pointer or in a list there.
-    Shows(&'static str),
-    /// Its result is a list, each element of which has one at a JSON pointer.
-    ShowsEach(&'static str),
-    /// Its result has, by key, pairs of an offset, which is computed, and a value.
-    ShowsLogs,
-    /// Its result is a list of micro-operations, of which the reads show values.
-    ShowsReads,
-    /// Its argument is added to a counter.
-    Adds,
-    /// Its result is the sum of a counter.
-    Sums,
+    Untracked,
+    /// The result has a value, or a list of values, at this JSON pointer.
+    Returns(&'static str),
+    /// The result is a list, each element of which has a value at this JSON pointer.
+    ReturnsEach(&'static str),
+    /// The result maps keys to lists of `[offset, value]` pairs. Offsets are computed, so they are
+    /// not tracked.
+    ReturnsLogs,
+    /// The result is a list of micro-operations, whose reads return values.
+    ReturnsTxnReads,
+    /// The argument is added to a counter.
+    CounterAdd,
+    /// The result is the value of a counter.
+    CounterRead,
 }
 
-impl Role {
-    fn of(op: &OpDef, has_own_clients: bool) -> Self {
+impl FlowRole {
+    fn from_op(op: &OpDef, has_own_clients: bool) -> Self {
         match (op.model, op.function.map_or(op.f, |function| function.f)) {
-            (None, "kv_read") if has_own_clients => Self::Shows("/value"),
-            (None, "kv_get") if has_own_clients => Self::ShowsEach("/value"),
-            (None, "digest_sync") if has_own_clients => Self::Shows("/local_messages"),
-            (None, "poll") if has_own_clients => Self::ShowsLogs,
-            (Some(_), "txn") => Self::ShowsReads,
-            (Some(ModelKind::Counter), "add") => Self::Adds,
-            (Some(ModelKind::Counter), _) => Self::Sums,
-            (Some(ModelKind::LwwRegister), "read") => Self::Shows("/0"),
-            (Some(ModelKind::MvRegister), "read") => Self::ShowsEach("/0"),
-            (Some(_), "read" | "poll" | "dequeue" | "pop" | "take") => Self::Shows(""),
-            _ => Self::Silent,
+            (None, "kv_read") if has_own_clients => Self::Returns("/value"),
+            (None, "kv_get") if has_own_clients => Self::ReturnsEach("/value"),
+            (None, "digest_sync") if has_own_clients => Self::Returns("/local_messages"),
+            (None, "poll") if has_own_clients => Self::ReturnsLogs,
+            (Some(_), "txn") => Self::ReturnsTxnReads,
+            (Some(ModelKind::Counter), "add") => Self::CounterAdd,
+            (Some(ModelKind::Counter), _) => Self::CounterRead,
+            (Some(ModelKind::LwwRegister), "read") => Self::Returns("/0"),
+            (Some(ModelKind::MvRegister), "read") => Self::ReturnsEach("/0"),
+            (Some(_), "read" | "poll" | "dequeue" | "pop" | "take") => Self::Returns(""),
+            _ => Self::Untracked,
         }
     }
 
-    /// Visits the values that a result shows.
-    pub(super) fn shown(self, result: &Value, visit: &mut impl FnMut(&str)) {
-        let (parts, at) = match (self, result) {
-            (Self::Shows(at), _) => (std::slice::from_ref(result), at),
-            (Self::ShowsEach(at), Value::Array(all)) => (&all[..], at),
-            (Self::ShowsReads, Value::Array(all)) => {
+    /// Calls `visit` with each tracked value in `result`.
+    pub(super) fn visit_values(self, result: &Value, visit: &mut impl FnMut(&str)) {
+        let (parts, pointer) = match (self, result) {
+            (Self::Returns(pointer), _) => (std::slice::from_ref(result), pointer),
+            (Self::ReturnsEach(pointer), Value::Array(all)) => (&all[..], pointer),
+            (Self::ReturnsTxnReads, Value::Array(all)) => {
                 let reads = all.iter().filter(|micro_op| micro_op[0] == "r");
-                return reads.for_each(|read| scalars(&read[2], visit));
+                return reads.for_each(|read| visit_scalars(&read[2], visit));
             }
-            (Self::ShowsLogs, Value::Object(logs)) => {
+            (Self::ReturnsLogs, Value::Object(logs)) => {
                 return logs
                     .values()
-                    .for_each(|log| Self::ShowsEach("/1").shown(log, visit));
+                    .for_each(|log| Self::ReturnsEach("/1").visit_values(log, visit));
             }
             _ => return,
         };
         parts
             .iter()
-            .filter_map(|part| part.pointer(at))
-            .for_each(|part| scalars(part, visit));
+            .filter_map(|part| part.pointer(pointer))
+            .for_each(|part| visit_scalars(part, visit));
     }
 }
 
-/// Visits all numbers and texts in a value; 7 and "7" are the same.
-pub(super) fn scalars(value: &Value, visit: &mut impl FnMut(&str)) {
+/// Calls `visit` with every number and string in `value`, recursively. `7` and `"7"` are visited as
+/// the same string.
+pub(super) fn visit_scalars(value: &Value, visit: &mut impl FnMut(&str)) {
     match value {
         Value::Number(number) => visit(number.as_str()),
         Value::String(text) => visit(text),
-        Value::Array(all) => all.iter().for_each(|one| scalars(one, visit)),
-        Value::Object(all) => all.values().for_each(|one| scalars(one, visit)),
+        Value::Array(all) => all.iter().for_each(|one| visit_scalars(one, visit)),
+        Value::Object(all) => all.values().for_each(|one| visit_scalars(one, visit)),
         Value::Null | Value::Bool(_) => {}
     }
 }
 
-/// The flows of a workload, by function; none if it has no value to follow.
-pub(super) fn flows(workload: &Workload) -> Option<BTreeMap<&'static str, Flow>> {
-    let mut all = BTreeMap::<_, Flow>::new();
+/// Returns the data flow of each function, or `None` if the workload has no values to track.
+pub(super) fn workload_flows(workload: &Workload) -> Option<BTreeMap<&'static str, DataFlow>> {
+    let mut all = BTreeMap::<_, DataFlow>::new();
     for op in &workload.operations.ops {
         let flow = all.entry(op.f).or_default();
-        flow.role = Role::of(op, workload.clients.is_some());
-        flow.is_opaque |= op.passes_on_answers();
+        flow.role = FlowRole::from_op(op, workload.custom_generator.is_some());
+        flow.is_opaque |= op.forwards_response_data();
     }
     all.values()
-        .any(|flow| flow.role != Role::Silent)
+        .any(|flow| flow.role != FlowRole::Untracked)
         .then_some(all)
 }

@@ -1,10 +1,11 @@
-//! Finds side channels by causality: a node can only show what a chain of delivered messages can
-//! have brought it.
+//! Detects out-of-band communication: a node may only return values that a chain of delivered
+//! messages could have carried to it.
 //!
-//! A message is taken to carry all that its writer knew (happened-before: Lamport, 1978), and a
-//! node to forget nothing, even in a crash. So a program that shows only what it was told is never
-//! accused, however it encodes or forwards that. Each key of a service is a participant of its own,
-//! because a read of one key tells nothing of another.
+//! The check assumes that a message carries everything its sender knew (the happened-before
+//! relation of Lamport, 1978), and that a node forgets nothing, even in a crash. A program that
+//! only returns values it received therefore never fails, however it encodes or forwards them. Each
+//! key of a service is a separate participant, because reading one key reveals nothing about
+//! another.
 
 mod flows;
 mod knowledge;
@@ -13,135 +14,149 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Invocation, Operation};
 use protocol::Service;
 use rustc_hash::FxHashMap;
 
-use crate::event::{Event, MessageEvent, MessageStep};
+use crate::event::{Event, MessageEvent, MessageEventKind};
 use crate::monitor::Monitor;
-use crate::workload::{Judge, Workload};
-use flows::{Flow, Role, flows, scalars};
-use knowledge::Knowledge;
+use crate::workload::{CheckKind, Workload};
+use flows::{DataFlow, FlowRole, visit_scalars, workload_flows};
+use knowledge::ClockTracker;
 
 /// The name of the check, and of its anomaly.
 pub const SIDE_CHANNEL: &str = "side-channel";
 
-/// Length from which a value is unlikely to be shown by mistake.
-const DISTINCTIVE: usize = 4;
+/// Minimum length in bytes at which a node is unlikely to return a value by coincidence.
+const MIN_DISTINCTIVE_LEN: usize = 4;
 
-/// A request of a client.
+/// A client request to a node.
 struct Request {
     op: u64,
     message: Option<u64>,
     time_ns: u64,
-    /// The sums of the negative and of the positive adds at its node, up to and including it.
+    /// The sums of the negative and of the positive adds at its node, up to and including this
+    /// request.
     sums: [i128; 2],
 }
 
-/// The results of the check. A program that miscounts, or makes values up, may show what it cannot
-/// know without any channel; other checks find such a program, and then it is not accused.
-pub(crate) struct Outcome {
-    /// The result if no other check fails.
+/// The result of the side-channel check.
+///
+/// A program that miscounts or invents values can return a value that it could not know, without
+/// using a side channel. Other checks detect such a program, and an uncertain result is then
+/// discarded.
+pub(crate) struct SideChannelResult {
+    /// The result to report if no other check fails.
     pub(crate) result: CheckResult,
-    /// Whether it stands in any case.
+    /// Whether to report the result even if another check fails.
     pub(crate) is_certain: bool,
 }
 
-pub(crate) struct SideChannel {
-    flows: BTreeMap<&'static str, Flow>,
+/// A monitor that tracks which client requests each node can know of, and checks responses against
+/// them.
+pub(crate) struct SideChannelMonitor {
+    flows: BTreeMap<&'static str, DataFlow>,
     nodes: Vec<String>,
-    numbers: FxHashMap<String, usize>,
-    /// The numbers of the keys of services, and that of the key whose request is being answered.
-    keys: FxHashMap<(Service, String), usize>,
-    served: usize,
-    knowledge: Knowledge,
-    /// By node. A request counts as known there from its invocation on.
+    node_indices: FxHashMap<String, usize>,
+    /// The participant index of each service key.
+    key_indices: FxHashMap<(Service, String), usize>,
+    /// The participant index of the key whose request a service is handling.
+    current_key: usize,
+    clocks: ClockTracker,
+    /// The requests to each node. A node is assumed to know a request from the time of its
+    /// invocation.
     requests: Vec<Vec<Request>>,
-    /// By value: the nodes that were given it, each with the number of the first such request.
+    /// For each value, the nodes that received it from a client, each with the index of the first
+    /// such request.
     origins: FxHashMap<String, Vec<(usize, usize)>>,
     /// Values that every node knows from the start.
     initial: Vec<String>,
-    /// The last message to a client, and its writer.
-    answer: Option<(u64, usize)>,
-    judged: u64,
-    found: Findings<Anomaly>,
+    /// The ID of the last message to a client, and the node that wrote it.
+    last_response: Option<(u64, usize)>,
+    checked_values: u64,
+    anomalies: AnomalyCollector<Anomaly>,
     has_distinctive: bool,
-    has_phantom: bool,
+    has_thin_air_read: bool,
 }
 
-impl SideChannel {
-    /// The monitor, if there are several nodes and values to follow.
+impl SideChannelMonitor {
+    /// Creates the monitor. Returns `None` if there is only one node or the workload has no values
+    /// to track.
     pub(crate) fn new(workload: &Workload, nodes: &[String]) -> Option<Self> {
         let mut initial = Vec::new();
         for check in &workload.checks {
-            if let Judge::Guarantee(guaranteed) = &check.judge {
-                scalars(&guaranteed.initial, &mut |value| {
+            if let CheckKind::Guarantee(spec) = &check.kind {
+                visit_scalars(&spec.initial, &mut |value| {
                     initial.push(value.to_owned());
                 });
             }
         }
         Some(Self {
-            flows: flows(workload).filter(|_| nodes.len() > 1)?,
+            flows: workload_flows(workload).filter(|_| nodes.len() > 1)?,
             nodes: nodes.to_vec(),
-            numbers: nodes.iter().cloned().zip(0..).collect(),
-            keys: FxHashMap::default(),
-            served: nodes.len(),
-            knowledge: Knowledge::new(nodes.len()),
+            node_indices: nodes.iter().cloned().zip(0..).collect(),
+            key_indices: FxHashMap::default(),
+            current_key: nodes.len(),
+            clocks: ClockTracker::new(nodes.len()),
             requests: nodes.iter().map(|_| Vec::new()).collect(),
             origins: FxHashMap::default(),
             initial,
-            answer: None,
-            judged: 0,
-            found: Findings::new(),
+            last_response: None,
+            checked_values: 0,
+            anomalies: AnomalyCollector::new(),
             has_distinctive: false,
-            has_phantom: false,
+            has_thin_air_read: false,
         })
     }
 
-    fn flow(&self, op: &Invocation) -> Flow {
+    fn flow(&self, op: &Invocation) -> DataFlow {
         self.flows.get(op.f.as_str()).copied().unwrap_or_default()
     }
 
-    /// The number of a node; all clients together have the next one.
-    fn number(&self, name: &str) -> usize {
-        self.numbers.get(name).copied().unwrap_or(self.nodes.len())
+    /// Returns the participant index of a node. All clients share the index after the last node.
+    fn participant_index(&self, name: &str) -> usize {
+        self.node_indices
+            .get(name)
+            .copied()
+            .unwrap_or(self.nodes.len())
     }
 
     fn on_message(&mut self, message: &MessageEvent) {
         let clients = self.nodes.len();
-        let writer = match Service::at(message.writer()) {
-            Some(_) => self.served,
-            None => self.number(message.writer()),
+        let writer = match Service::from_address(message.actual_sender()) {
+            Some(_) => self.current_key,
+            None => self.participant_index(message.actual_sender()),
         };
-        let receiver = self.number(&message.dest);
-        match (message.step, Service::at(&message.dest)) {
-            (MessageStep::Send, _) if writer == clients => {}
-            (MessageStep::Send, None) if receiver == clients => {
-                self.knowledge.tell(writer, receiver);
-                self.answer = (writer < clients).then_some((message.id, writer));
+        let receiver = self.participant_index(&message.dest);
+        match (message.kind, Service::from_address(&message.dest)) {
+            (MessageEventKind::Send, _) if writer == clients => {}
+            (MessageEventKind::Send, None) if receiver == clients => {
+                self.clocks.propagate(writer, receiver);
+                self.last_response = (writer < clients).then_some((message.id, writer));
             }
-            (MessageStep::Send, _) => self.knowledge.send(message.id, writer),
-            (MessageStep::Deliver, Some(service)) => {
-                let key = self.keys.entry((service, message.key()));
-                self.served = *key.or_insert_with(|| self.knowledge.add());
-                self.knowledge.deliver(message.id, self.served);
+            (MessageEventKind::Send, _) => self.clocks.on_send(message.id, writer),
+            (MessageEventKind::Deliver, Some(service)) => {
+                let key = self.key_indices.entry((service, message.key()));
+                self.current_key = *key.or_insert_with(|| self.clocks.add_participant());
+                self.clocks.on_deliver(message.id, self.current_key);
             }
-            (MessageStep::Deliver, None) => self.knowledge.deliver(message.id, receiver),
-            (MessageStep::Drop, _) => self.knowledge.lose(message.id),
+            (MessageEventKind::Deliver, None) => self.clocks.on_deliver(message.id, receiver),
+            (MessageEventKind::Drop, _) => self.clocks.on_drop(message.id),
         }
     }
 
-    /// The first value of an answer that its writer cannot know.
-    fn judge_values(&mut self, role: Role, op: &Operation, writer: usize) -> Option<Anomaly> {
-        let (known, mut first) = (self.knowledge.of(writer), None);
-        role.shown(&op.completion.value, &mut |value| {
-            self.judged += 1;
+    /// Returns an anomaly for the first value in a response that the responding node could not
+    /// know.
+    fn check_values(&mut self, role: FlowRole, op: &Operation, writer: usize) -> Option<Anomaly> {
+        let (known, mut first) = (self.clocks.clock(writer), None);
+        role.visit_values(&op.completion.value, &mut |value| {
+            self.checked_values += 1;
             match self.origins.get(value) {
                 _ if self.initial.iter().any(|initial| initial == value) => {}
-                None => self.has_phantom = true,
+                None => self.has_thin_air_read = true,
                 Some(origins) if origins.iter().any(|(node, nth)| known[*node] > *nth) => {}
                 Some(origins) => {
-                    self.has_distinctive |= value.len() >= DISTINCTIVE;
+                    self.has_distinctive |= value.len() >= MIN_DISTINCTIVE_LEN;
                     first.get_or_insert_with(|| (value.to_owned(), origins[0]));
                 }
             }
@@ -157,20 +172,21 @@ impl SideChannel {
         ))
     }
 
-    /// A sum beyond the adds that its writer can know of. One beyond all adds is a phantom.
-    fn judge_sum(&mut self, op: &Operation, writer: usize) -> Option<Anomaly> {
-        self.judged += 1;
+    /// Returns an anomaly if a counter read exceeds the adds that the responding node could know
+    /// of. A read that exceeds all adds is left to the counter check.
+    fn check_sum(&mut self, op: &Operation, writer: usize) -> Option<Anomaly> {
+        self.checked_values += 1;
         let initial = self
             .initial
             .first()
             .and_then(|value| value.parse::<i64>().ok());
         let sum = i128::from(op.completion.value.as_i64()?) - i128::from(initial.unwrap_or(0));
-        let (side, known) = (usize::from(sum > 0), self.knowledge.of(writer));
+        let (side, known) = (usize::from(sum > 0), self.clocks.clock(writer));
         let total = |requests: &[Request]| requests.last().map_or(0, |last| last.sums[side]);
         let nodes = || self.requests.iter().zip(known);
         let bound: i128 = nodes().map(|(all, known)| total(&all[..*known])).sum();
-        let whole: i128 = nodes().map(|(all, _)| total(all)).sum();
-        if sum.abs() <= bound.abs() || sum.abs() > whole.abs() {
+        let global_total: i128 = nodes().map(|(all, _)| total(all)).sum();
+        if sum.abs() <= bound.abs() || sum.abs() > global_total.abs() {
             return None;
         }
         let origin = nodes().enumerate().find_map(|(node, (all, known))| {
@@ -178,12 +194,12 @@ impl SideChannel {
                 all.partition_point(|one| one.sums[side].abs() <= total(&all[..*known]).abs());
             (nth < all.len()).then_some((node, nth))
         })?;
-        let shown = format!("{sum} (the adds that could have reached it total {bound})");
+        let returned = format!("{sum} (the adds that could have reached it total {bound})");
         Some(self.anomaly(
             op,
             writer,
             origin,
-            &shown,
+            &returned,
             "another add",
             " Either the nodes share state outside the network or the count is wrong.",
         ))
@@ -194,20 +210,21 @@ impl SideChannel {
         op: &Operation,
         writer: usize,
         (node, nth): (usize, usize),
-        shown: &str,
-        given: &str,
-        doubt: &str,
+        returned: &str,
+        sent: &str,
+        conclusion: &str,
     ) -> Anomaly {
         let (request, from, to) = (
             &self.requests[node][nth],
             &self.nodes[node],
             &self.nodes[writer],
         );
-        let [given_s, shown_s] = [request.time_ns, op.completion.time_ns].map(|ns| ns as f64 / 1e9);
+        let [sent_s, returned_s] =
+            [request.time_ns, op.completion.time_ns].map(|ns| ns as f64 / 1e9);
         let summary = format!(
-            "Out-of-band communication: op {} on {to} returned {shown} at {shown_s:.3} s. Op {} \
-             sent {given} to {from} at {given_s:.3} s, but no later message from {from} had \
-             reached {to}, directly or indirectly.{doubt}",
+            "Out-of-band communication: op {} on {to} returned {returned} at {returned_s:.3} s. Op {} \
+             sent {sent} to {from} at {sent_s:.3} s, but no later message from {from} had \
+             reached {to}, directly or indirectly.{conclusion}",
             op.invocation.index + 1,
             request.op + 1,
         );
@@ -220,7 +237,7 @@ impl SideChannel {
     }
 }
 
-impl Monitor<Outcome> for SideChannel {
+impl Monitor<SideChannelResult> for SideChannelMonitor {
     fn name(&self) -> &'static str {
         SIDE_CHANNEL
     }
@@ -235,15 +252,19 @@ impl Monitor<Outcome> for SideChannel {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        let (Some(&node), flow) = (self.numbers.get(&op.node), self.flow(op)) else {
+        let (Some(&node), flow) = (self.node_indices.get(&op.node), self.flow(op)) else {
             return;
         };
         if flow.is_opaque {
-            self.knowledge.tell(self.nodes.len(), node);
+            self.clocks.propagate(self.nodes.len(), node);
         }
-        let nth = self.knowledge.request(node);
+        let nth = self.clocks.record_request(node);
         let mut sums = self.requests[node].last().map_or([0; 2], |last| last.sums);
-        if let Some(delta) = op.value.as_i64().filter(|_| flow.role == Role::Adds) {
+        if let Some(delta) = op
+            .value
+            .as_i64()
+            .filter(|_| flow.role == FlowRole::CounterAdd)
+        {
             sums[usize::from(delta > 0)] += i128::from(delta);
         }
         self.requests[node].push(Request {
@@ -252,7 +273,7 @@ impl Monitor<Outcome> for SideChannel {
             time_ns: op.time_ns,
             sums,
         });
-        scalars(&op.value, &mut |value| match self.origins.get_mut(value) {
+        visit_scalars(&op.value, &mut |value| match self.origins.get_mut(value) {
             Some(origins) if origins.iter().any(|(other, _)| *other == node) => {}
             Some(origins) => origins.push((node, nth)),
             None => drop(self.origins.insert(value.to_owned(), vec![(node, nth)])),
@@ -260,27 +281,27 @@ impl Monitor<Outcome> for SideChannel {
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let answer = self
-            .answer
+        let response = self
+            .last_response
             .filter(|(id, _)| op.is_ok() && op.completion.message == Some(*id));
-        let found = answer.and_then(|(_, writer)| match self.flow(&op.invocation).role {
-            Role::Sums => self.judge_sum(op, writer),
-            role => self.judge_values(role, op, writer),
+        let found = response.and_then(|(_, writer)| match self.flow(&op.invocation).role {
+            FlowRole::CounterRead => self.check_sum(op, writer),
+            role => self.check_values(role, op, writer),
         });
         if let Some(anomaly) = found {
-            self.found.note(anomaly);
+            self.anomalies.push(anomaly);
         }
     }
 
     fn is_violated(&self) -> bool {
-        self.has_distinctive && !self.has_phantom
+        self.has_distinctive && !self.has_thin_air_read
     }
 
-    fn finish(&mut self) -> Outcome {
-        let found = std::mem::replace(&mut self.found, Findings::new());
-        let result = found.into_result(SIDE_CHANNEL, "No out-of-band communication detected.");
-        Outcome {
-            result: result.with_figure("values", self.judged),
+    fn finish(&mut self) -> SideChannelResult {
+        let anomalies = std::mem::replace(&mut self.anomalies, AnomalyCollector::new());
+        let result = anomalies.into_result(SIDE_CHANNEL, "No out-of-band communication detected.");
+        SideChannelResult {
+            result: result.with_stat("values", self.checked_values),
             is_certain: self.is_violated(),
         }
     }

@@ -1,4 +1,5 @@
-//! The monitor against an oracle in which every message carries all that its writer has heard.
+//! Tests the monitor against an oracle in which every message carries all values that its sender
+//! knows.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,13 +11,13 @@ use protocol::RawValue;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::event::WRITTEN_BY;
+use crate::event::WRITTEN_BY_PREFIX;
 use crate::workload_by_name;
 
 const NODES: [&str; 3] = ["n0", "n1", "n2"];
 
-fn monitor(workload: &str) -> SideChannel {
-    SideChannel::new(
+fn monitor(workload: &str) -> SideChannelMonitor {
+    SideChannelMonitor::new(
         workload_by_name(workload).unwrap(),
         &NODES.map(String::from),
     )
@@ -37,25 +38,25 @@ fn invocation(f: &str, node: usize, value: Value) -> Invocation {
     }
 }
 
-impl SideChannel {
-    /// Every message is in the name of n0.
-    fn message(&mut self, step: MessageStep, id: usize, writer: usize, dest: &str) {
+impl SideChannelMonitor {
+    /// Feeds a message event to the monitor. Its `src` is always n0, whichever node wrote it.
+    fn feed_message(&mut self, step: MessageEventKind, id: usize, writer: usize, dest: &str) {
         self.on_event(&Event::Message(MessageEvent {
             time_ns: 0,
             id: id as u64,
-            step,
+            kind: step,
             src: "n0".into(),
             dest: dest.into(),
-            between_nodes: true,
+            is_internal: true,
             body: Arc::from(RawValue::NULL.to_owned()),
-            why: Some(format!("{WRITTEN_BY}n{writer}").into()),
+            note: Some(format!("{WRITTEN_BY_PREFIX}n{writer}").into()),
         }));
     }
 
-    /// Whether an answer with this value is found impossible.
-    fn objects(&mut self, f: &str, writer: usize, value: Value) -> bool {
-        let before = self.found.count();
-        self.message(MessageStep::Send, 999, writer, "c1");
+    /// Feeds a response with this value to the monitor, and returns whether it reports an anomaly.
+    fn flags_response(&mut self, f: &str, writer: usize, value: Value) -> bool {
+        let before = self.anomalies.count();
+        self.feed_message(MessageEventKind::Send, 999, writer, "c1");
         let completion = Completion {
             index: 1,
             time_ns: 0,
@@ -68,13 +69,13 @@ impl SideChannel {
             invocation: invocation(f, 0, Value::Null),
             completion,
         });
-        self.found.count() > before
+        self.anomalies.count() > before
     }
 }
 
 proptest! {
     #[test]
-    fn exactly_what_no_message_can_have_brought_is_found(
+    fn flags_exactly_the_causally_unreachable_values(
         steps in prop::collection::vec((0..4, 0..3usize, 0..9usize), 0..60),
     ) {
         let mut monitor = monitor("g-set");
@@ -87,17 +88,17 @@ proptest! {
                     heard[node].insert(n);
                 }
                 (1, Some((to, carried))) => {
-                    monitor.message(MessageStep::Deliver, n, 0, NODES[*to]);
+                    monitor.feed_message(MessageEventKind::Deliver, n, 0, NODES[*to]);
                     heard[*to].extend(carried);
                 }
-                (2, Some((to, _))) => monitor.message(MessageStep::Drop, n, 0, NODES[*to]),
+                (2, Some((to, _))) => monitor.feed_message(MessageEventKind::Drop, n, 0, NODES[*to]),
                 _ => {
-                    monitor.message(MessageStep::Send, sent.len(), node, NODES[n % 3]);
+                    monitor.feed_message(MessageEventKind::Send, sent.len(), node, NODES[n % 3]);
                     sent.push((n % 3, heard[node].clone()));
                 }
             }
             for value in heard.iter().flatten() {
-                let is_found = monitor.objects("read", node, json!([value]));
+                let is_found = monitor.flags_response("read", node, json!([value]));
                 prop_assert_eq!(is_found, !heard[node].contains(value));
             }
         }
@@ -105,13 +106,13 @@ proptest! {
 }
 
 #[test]
-fn a_sum_lies_between_the_adds_that_can_be_known() {
+fn counter_read_is_bounded_by_known_adds() {
     let mut monitor = monitor("pn-counter");
     for (node, delta) in [(0, 2), (0, -1), (1, 2), (1, -2)] {
         monitor.on_invoke(&invocation("add", node, json!(delta)));
     }
     let found: Vec<i32> = (-9..9)
-        .filter(|sum| monitor.objects("read", 0, json!(sum)))
+        .filter(|sum| monitor.flags_response("read", 0, json!(sum)))
         .collect();
     assert_eq!(found, [-3, -2, 3, 4]);
     let outcome = monitor.finish();
@@ -122,8 +123,8 @@ fn a_sum_lies_between_the_adds_that_can_be_known() {
 }
 
 #[test]
-fn values_are_followed_and_what_is_computed_is_not() {
-    for (workload, f, computed, shown) in [
+fn tracks_client_values_but_not_computed_ones() {
+    for (workload, f, computed, returned) in [
         (
             "lww-kv",
             "kv_read",
@@ -158,48 +159,48 @@ fn values_are_followed_and_what_is_computed_is_not() {
     ] {
         let mut monitor = monitor(workload);
         monitor.on_invoke(&invocation("write", 1, json!(4711)));
-        assert!(!monitor.objects(f, 0, computed), "{workload}");
+        assert!(!monitor.flags_response(f, 0, computed), "{workload}");
         assert!(
-            monitor.objects(f, 0, shown) && monitor.is_violated(),
+            monitor.flags_response(f, 0, returned) && monitor.is_violated(),
             "{workload}"
         );
     }
 }
 
 #[test]
-fn a_program_that_makes_values_up_proves_nothing() {
+fn thin_air_read_makes_result_uncertain() {
     let mut monitor = monitor("g-set");
     monitor.on_invoke(&invocation("add", 1, json!(4711)));
-    assert!(monitor.objects("read", 0, json!([4710, 4711])) && !monitor.is_violated());
+    assert!(monitor.flags_response("read", 0, json!([4710, 4711])) && !monitor.is_violated());
 }
 
 #[test]
-fn a_service_carries_knowledge_key_by_key() {
+fn service_propagates_knowledge_per_key() {
     for service in Service::ALL {
         let mut monitor = monitor("g-set");
         monitor.on_invoke(&invocation("add", 1, json!(4711)));
         let mut ids = 0..;
-        let mut ask = |node: &str, key: Value| {
+        let mut request = |node: &str, key: Value| {
             let body = serde_json::value::to_raw_value(&json!({ "key": key })).unwrap();
             for (src, dest) in [(node, service.name()), (service.name(), node)] {
                 let id = ids.next().unwrap();
-                for step in [MessageStep::Send, MessageStep::Deliver] {
+                for step in [MessageEventKind::Send, MessageEventKind::Deliver] {
                     monitor.on_event(&Event::Message(MessageEvent {
                         time_ns: 0,
                         id,
-                        step,
+                        kind: step,
                         src: src.into(),
                         dest: dest.into(),
-                        between_nodes: true,
+                        is_internal: true,
                         body: Arc::from(body.clone()),
-                        why: None,
+                        note: None,
                     }));
                 }
             }
-            monitor.objects("read", 0, json!([4711]))
+            monitor.flags_response("read", 0, json!([4711]))
         };
-        let asked = [("n0", "x"), ("n1", "x"), ("n0", "y"), ("n0", "x")];
-        let found = asked.map(|(node, key)| ask(node, key.into()));
+        let requests = [("n0", "x"), ("n1", "x"), ("n0", "y"), ("n0", "x")];
+        let found = requests.map(|(node, key)| request(node, key.into()));
         assert_eq!(found, [true, true, true, false], "{service:?}");
     }
 }

@@ -6,29 +6,30 @@ use crate::toml_file::FileErrors;
 
 /// A suite that ships with Splitbrain.
 #[derive(Debug, Clone, Copy)]
-pub struct BuiltIn {
-    /// Its name.
+pub struct BuiltInSuite {
+    /// The name of the suite.
     pub name: &'static str,
-    /// Other names that it answers to.
+    /// Alternative names.
     pub aliases: &'static [&'static str],
-    /// Its file.
+    /// The TOML source.
     pub text: &'static str,
 }
 
-impl BuiltIn {
-    /// Reads the suite.
+impl BuiltInSuite {
+    /// Parses the suite.
     ///
     /// # Errors
-    /// A mistake in a file that ships with Splitbrain; a test keeps this from happening.
-    pub fn suite(&self) -> Result<Suite, FileErrors> {
+    ///
+    /// Fails if the embedded file is invalid, which a unit test rules out.
+    pub fn parse(&self) -> Result<Suite, FileErrors> {
         Suite::parse(self.text, &workload_by_name)
     }
 }
 
 macro_rules! built_in {
     ($($name:literal $aliases:expr,)+) => {
-        /// All of them, in the order in which they are listed.
-        pub const BUILT_IN: &[BuiltIn] = &[$(BuiltIn {
+        /// All built-in suites, in listing order.
+        pub const BUILT_IN: &[BuiltInSuite] = &[$(BuiltInSuite {
             name: $name,
             aliases: &$aliases,
             text: include_str!(concat!("../../suites/", $name, ".toml")),
@@ -58,9 +59,9 @@ built_in! {
     "gossip-max" [],
 }
 
-/// The built-in suite of this name.
+/// Returns the built-in suite with this name or alias.
 #[must_use]
-pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
+pub fn built_in(name: &str) -> Option<&'static BuiltInSuite> {
     BUILT_IN
         .iter()
         .find(|suite| suite.name == name || suite.aliases.contains(&name))
@@ -75,7 +76,7 @@ mod tests {
     fn suites() -> impl Iterator<Item = Suite> {
         BUILT_IN.iter().map(|built_in| {
             let suite = built_in
-                .suite()
+                .parse()
                 .unwrap_or_else(|e| panic!("{}: {e}", built_in.name));
             assert_eq!(suite.name, built_in.name);
             suite
@@ -83,14 +84,14 @@ mod tests {
     }
 
     #[test]
-    fn every_suite_is_worth_a_hundred_points() {
+    fn every_suite_totals_100_points() {
         for suite in suites() {
             assert_eq!(suite.max_points(), 100, "{}", suite.name);
         }
     }
 
     #[test]
-    fn scenarios_of_clusters_are_built_in_and_can_be_read() {
+    fn cluster_items_use_valid_built_in_scenarios() {
         let items = suites().flat_map(|suite| suite.items);
         let clusters = items.filter_map(|item| match item.kind {
             ItemKind::Cluster(cluster) => Some((item.id, cluster)),
@@ -98,12 +99,12 @@ mod tests {
         });
         let mut count = 0;
         for (id, cluster) in clusters {
-            let base = scenario::built_in(&cluster.scenario).expect("built in");
-            let whole = format!("{}\n{}", base.text, cluster.more);
-            let read = scenario::Scenario::parse(&whole);
-            let read = read.unwrap_or_else(|errors| panic!("{id}: {errors}"));
+            let base = scenario::built_in(&cluster.scenario).expect("the scenario is built in");
+            let text = format!("{}\n{}", base.text, cluster.more);
+            let parsed = scenario::Scenario::parse(&text);
+            let parsed = parsed.unwrap_or_else(|errors| panic!("{id}: {errors}"));
             assert!(
-                !read.disturbances.is_empty() || read.workload.is_some() || id == "other-files",
+                !parsed.faults.is_empty() || parsed.workload.is_some() || id == "other-files",
                 "{id}"
             );
             count += 1;
@@ -112,8 +113,9 @@ mod tests {
     }
 
     #[test]
-    fn a_suite_takes_less_than_a_minute() {
-        // Whole courses and the rare bugs of Raft need minutes, which are seconds in virtual time.
+    fn suites_take_under_a_minute() {
+        // Complete courses and rare Raft bugs need minutes of run time, which take seconds in
+        // virtual time.
         let long = ["raft", "gossip-glomers", "gossip-glomers-txn", "maelstrom"];
         for suite in suites().filter(|suite| !long.contains(&suite.name.as_str())) {
             let seconds = suite.items.iter().map(|item| match &item.kind {
@@ -127,9 +129,11 @@ mod tests {
     }
 
     #[test]
-    fn the_tasks_have_two_sample_cases_each() {
+    fn task_suites_have_two_transcripts() {
         for name in ["counter", "lww-kv", "vector-kv", "anti-entropy"] {
-            let suite = suites().find(|suite| suite.name == name).expect("built in");
+            let suite = suites()
+                .find(|suite| suite.name == name)
+                .expect("the suite is built in");
             let transcripts = suite.items.iter().filter_map(|item| match &item.kind {
                 ItemKind::Transcript(case) => Some(case),
                 _ => None,

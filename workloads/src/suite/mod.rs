@@ -1,92 +1,94 @@
-//! Suites: the items that a program is graded by, and how many points each is worth.
+//! Suites: the items that a program is graded on, and the points for each.
 //!
-//! A suite is a TOML file. [`Suite::parse`] reads one and reports everything that is wrong with
-//! it, each with its line quoted; [`built_in()`] finds those that ship with Splitbrain.
+//! A suite is a TOML file. [`Suite::parse`] parses one and reports all of its errors, each with its
+//! source line. [`built_in()`] looks up the suites that ship with Splitbrain.
 
 mod built_in;
 mod read;
 #[cfg(test)]
 mod tests;
 
-pub use built_in::{BUILT_IN, BuiltIn, built_in};
+pub use built_in::{BUILT_IN, BuiltInSuite, built_in};
 
 use checker::Verdict;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::options::{MOST_SEEDS, RunOptions};
+use crate::options::{MAX_SEEDS, RunOptions};
 use crate::random::Seed;
-use crate::toml_file::{FileErrors, schema_of};
+use crate::toml_file::{FileErrors, strict_schema};
 use crate::transcript::Case;
 use crate::variant::VariantTables;
 use crate::workload::{Requirement, Workload};
 
-/// Number of runs for each check of a workload.
-const RUNS_EACH: u32 = 3;
+/// Number of runs for each item of a workload's default suite.
+const RUNS_PER_ITEM: u32 = 3;
 
-/// The item of a workload's default suite that runs without faults.
-const CALM_ITEM: &str = "availability";
+/// The ID of the item in a workload's default suite that runs without faults.
+const FAULT_FREE_ITEM: &str = "availability";
 
-/// What a program is graded by.
+/// A list of items that a program is graded on.
 #[derive(Debug, Clone)]
 pub struct Suite {
-    /// Its name on the command line and in documents.
+    /// The name used on the command line and in reports.
     pub name: String,
-    /// One line for lists.
+    /// A one-line description, shown in listings.
     pub title: String,
-    /// What to know before reading the points.
+    /// Notes that help readers interpret the score.
     pub notes: Option<String>,
-    /// The items, in the order of the file.
+    /// The items, in file order.
     pub items: Vec<Item>,
     /// The exceptions and delays for `check-suite`.
     pub variants: VariantTables,
-    /// The promises of a suite of clusters. The `check` of each is the id of an item.
+    /// The requirements of a cluster suite. The `check` field of each is the ID of the item that
+    /// enforces it.
     pub requirements: Vec<Requirement>,
 }
 
-/// One row of the table of points.
+/// A graded test in a suite, shown as one row of the score table.
 #[derive(Debug, Clone)]
 pub struct Item {
-    /// Its name, unique in the suite.
+    /// The ID, which is unique in the suite.
     pub id: String,
-    /// One line about what it demands.
+    /// A one-line description of the item.
     pub title: String,
-    /// What it is worth when it holds; only clusters and suites give a part of that.
+    /// The points for passing. Only cluster items and nested suites award partial credit.
     pub points: u32,
-    /// Its own program, as a path below the directory of programs.
+    /// The program to run for this item instead of the default, as a path relative to `--dir`.
     pub program: Option<String>,
-    /// When Gradescope shows it to students, in its words.
+    /// The item's visibility to students, as a Gradescope `visibility` value.
     pub visibility: Option<String>,
-    /// What is done.
+    /// The test to run.
     pub kind: ItemKind,
 }
 
 impl Item {
-    /// Whether it is graded by itself, as a suite with a program.
+    /// Returns whether the item is graded as a separate sub-suite, because it is a nested suite or
+    /// has its own program.
     #[must_use]
-    pub fn is_part(&self) -> bool {
+    pub fn is_sub_suite(&self) -> bool {
         self.program.is_some() || matches!(self.kind, ItemKind::Suite(_))
     }
 }
 
-/// The kinds of item.
+/// The kind of test that an item runs.
 #[derive(Debug, Clone)]
 pub enum ItemKind {
-    /// Lines in, lines expected out.
+    /// Fixed input lines and the expected output lines.
     Transcript(Box<Case>),
     /// Runs of a workload.
     Run(Box<RunItem>),
-    /// A cluster of programs that talk over TCP.
+    /// A cluster of programs that communicate over TCP.
     Cluster(ClusterItem),
-    /// Another suite, by its name or file.
+    /// A nested suite, given by name or path.
     Suite(String),
 }
 
 impl ItemKind {
-    /// How the kind is written.
+    /// Returns the value of the `kind` key for this kind of item.
     #[must_use]
-    pub fn word(&self) -> &'static str {
+    pub fn as_str(&self) -> &'static str {
         match self {
             Self::Transcript(_) => "transcript",
             Self::Run(_) => "run",
@@ -126,15 +128,16 @@ enum Expect {
 #[schemars(!try_from, untagged)]
 pub enum Seeds {
     /// Number of runs. Their seeds are derived from the seed of the `grade` command.
-    Count(#[schemars(range(min = 1, max = MOST_SEEDS))] u32),
+    Count(#[schemars(range(min = 1, max = MAX_SEEDS))] u32),
     /// An explicit list of seeds.
     List(#[schemars(with = "Vec<Value>", length(min = 1))] Vec<Seed>),
 }
 
 impl Seeds {
-    /// The seeds, given the one that the grading began with.
+    /// Returns the list of seeds. For a count, they are derived from `first`, the seed of the
+    /// `grade` command.
     #[must_use]
-    pub fn from(&self, first: Seed) -> Vec<Seed> {
+    pub fn expand(&self, first: Seed) -> Vec<Seed> {
         match self {
             Self::Count(n) => (0..u64::from(*n)).map(|i| first.nth(i)).collect(),
             Self::List(seeds) => seeds.clone(),
@@ -177,21 +180,22 @@ pub struct ClusterItem {
 }
 
 impl Suite {
-    /// Reads a suite. `find` gives the workload of a name, or of a file that the suite names.
+    /// Parses a suite from TOML. `find` resolves a workload name or the path of a workload file.
     ///
     /// # Errors
-    /// Everything that is wrong with the file, in the order of its lines.
+    ///
+    /// Returns all errors in the file, in line order.
     pub fn parse(
         text: &str,
         find: &dyn Fn(&str) -> Result<&'static Workload, String>,
     ) -> Result<Self, FileErrors> {
-        read::read(text, find)
+        read::parse(text, find)
     }
 
-    /// The suite of a workload that has no other: an item for each of its checks, which share a
-    /// hundred points.
+    /// Builds the default suite of a workload, which has one item for each check. The items share
+    /// 100 points evenly.
     #[must_use]
-    pub fn of(workload: &Workload) -> Self {
+    pub fn from_workload(workload: &Workload) -> Self {
         let mut checks: Vec<_> = workload
             .checks
             .iter()
@@ -204,21 +208,21 @@ impl Suite {
         let rule = &workload.availability;
         if !workload.options.nemesis.is_empty() && !rule.under_faults && rule.threshold > 0.0 {
             checks.push((
-                CALM_ITEM,
+                FAULT_FREE_ITEM,
                 "Without faults, nodes complete nearly all requests",
             ));
         }
-        let item = |(number, (name, doc)): (usize, &(&str, &str))| {
+        let item = |(index, (name, doc)): (usize, &(&str, &str))| {
             let others = checks.iter().map(|(other, _)| (*other).to_owned());
             let mut options = RunOptions {
                 without: others
-                    .filter(|other| other != name && other != CALM_ITEM)
+                    .filter(|other| other != name && other != FAULT_FREE_ITEM)
                     .collect(),
                 ..workload.options.clone()
             };
-            options.nemesis.retain(|_| *name != CALM_ITEM);
-            // The first ones get what cannot be divided.
-            let points = (100 + checks.len() - 1 - number) / checks.len();
+            options.nemesis.retain(|_| *name != FAULT_FREE_ITEM);
+            // The remainder of the division goes to the first items.
+            let points = (100 + checks.len() - 1 - index) / checks.len();
             Item {
                 id: (*name).to_owned(),
                 title: doc.trim_end_matches('.').to_owned(),
@@ -232,7 +236,7 @@ impl Suite {
                     }),
                     false => ItemKind::Run(Box::new(RunItem {
                         options,
-                        seeds: Seeds::Count(RUNS_EACH),
+                        seeds: Seeds::Count(RUNS_PER_ITEM),
                         expect: Verdict::Valid,
                     })),
                 },
@@ -248,15 +252,15 @@ impl Suite {
         }
     }
 
-    /// The sum of all items' points.
+    /// Returns the total points of all items.
     #[must_use]
     pub fn max_points(&self) -> u32 {
         self.items.iter().map(|item| item.points).sum()
     }
 }
 
-/// The JSON Schema of suite files, for editors.
+/// Returns the JSON Schema of suite files, for use in editors.
 #[must_use]
 pub fn schema() -> Value {
-    schema_of::<read::SuiteFile>()
+    strict_schema::<read::SuiteFile>()
 }

@@ -1,4 +1,4 @@
-//! Reading a suite from TOML.
+//! Parses a suite from TOML.
 
 use std::collections::BTreeMap;
 
@@ -6,33 +6,33 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::{ClusterItem, Item, ItemKind, RunItem, Suite};
-use crate::options::MOST_POINTS;
-use crate::registry::{load_workload, workload_of};
-use crate::rules::WrittenRule;
-use crate::toml_file::{At, FileErrors, TomlFile, prose};
-use crate::transcript::WrittenCase;
+use crate::options::MAX_POINTS;
+use crate::registry::{load_workload, resolve_workload};
+use crate::rules::RawRule;
+use crate::toml_file::{FileErrors, TableCursor, TomlFile, leak_unwrapped};
+use crate::transcript::RawCase;
 use crate::variant::{self, VariantTables};
 use crate::workload::{Bug, Requirement};
-use crate::workload_file::Find;
-use crate::workload_file::written::WrittenRequirement;
+use crate::workload_file::WorkloadResolver;
+use crate::workload_file::written::RawRequirement;
 
 /// A suite file: the items that a program is graded on.
 #[derive(Deserialize, JsonSchema)]
 #[schemars(title = "Splitbrain suite")]
 pub(super) struct SuiteFile {
-    suite: Head,
+    suite: RawHeader,
     #[serde(default)]
-    item: Vec<WrittenItem>,
+    item: Vec<RawItem>,
     /// Exceptions and delays for `splitbrain check-suite`, keyed by variant or bug name.
     #[serde(default)]
     variant: VariantTables,
     /// The requirements that a cluster must meet, each with the item that enforces it.
     #[serde(default)]
-    requirement: BTreeMap<String, WrittenRequirement>,
+    requirement: BTreeMap<String, RawRequirement>,
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Head {
+struct RawHeader {
     /// The suite's name, used in tables and reports.
     #[schemars(example = "my-suite")]
     name: String,
@@ -46,7 +46,7 @@ struct Head {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct WrittenItem {
+struct RawItem {
     /// The item's ID, which must be unique in the suite. Use letters, digits, - and _. It is also
     /// the name of the item's output directory.
     #[schemars(
@@ -57,7 +57,7 @@ struct WrittenItem {
     /// A one-line description of the item.
     title: Option<String>,
     /// Points for the item. Defaults to 1, or to 100 for a nested suite.
-    #[schemars(range(min = 0, max = MOST_POINTS))]
+    #[schemars(range(min = 0, max = MAX_POINTS))]
     points: Option<u32>,
     /// The program to run for this item instead of --bin, as a path relative to --dir.
     program: Option<String>,
@@ -65,14 +65,14 @@ struct WrittenItem {
     #[schemars(extend("enum" = ["visible", "hidden", "after_due_date", "after_published"]))]
     visibility: Option<String>,
     #[serde(flatten)]
-    kind: Kind,
+    kind: RawItemKind,
 }
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "lowercase")]
-enum Kind {
-    Transcript(WrittenCase),
-    Run(Box<WrittenRun>),
+enum RawItemKind {
+    Transcript(RawCase),
+    Run(Box<RawRun>),
     Cluster(ClusterItem),
     Suite {
         /// The name of a built-in suite, or the path to a suite or workload file relative to this
@@ -83,39 +83,39 @@ enum Kind {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct WrittenRun {
+struct RawRun {
     #[serde(flatten)]
     run: RunItem,
     /// Message rules to check in addition to the workload's rules.
     #[serde(default)]
-    rule: BTreeMap<String, WrittenRule>,
+    rule: BTreeMap<String, RawRule>,
 }
 
-/// Reads a suite whose runs use the workloads that can be found.
-pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
-    TomlFile::read(text, |file, written: SuiteFile| {
-        let head = written.suite;
+/// Parses and validates a suite. `find` resolves the workloads that its items refer to.
+pub(super) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Suite, FileErrors> {
+    TomlFile::parse(text, |file, raw: SuiteFile| {
+        let header = raw.suite;
         let mut items: Vec<Item> = Vec::new();
-        for (i, item) in written.item.into_iter().enumerate() {
-            let at = &mut file.at(&format!("item.{i}"));
+        for (i, item) in raw.item.into_iter().enumerate() {
+            let at = &mut file.cursor(&format!("item.{i}"));
             if items.iter().any(|other| other.id == item.id) {
                 let message = format!("duplicate item id `{}`", item.id);
                 at.error("id", message);
             }
             let kind = match item.kind {
-                Kind::Transcript(written) => ItemKind::Transcript(Box::new(written.read(at))),
-                Kind::Suite { suite } => ItemKind::Suite(suite),
-                Kind::Run(written) => {
-                    for (name, rule) in &written.rule {
-                        rule.read(&mut file.at(&format!("item.{i}.rule.{name}")), name);
+                RawItemKind::Transcript(case) => ItemKind::Transcript(Box::new(case.resolve(at))),
+                RawItemKind::Suite { suite } => ItemKind::Suite(suite),
+                RawItemKind::Run(raw_run) => {
+                    for (name, rule) in &raw_run.rule {
+                        rule.parse(&mut file.cursor(&format!("item.{i}.rule.{name}")), name);
                     }
-                    let is_sound = !file.has_errors();
-                    let at = &mut file.at(&format!("item.{i}"));
-                    let rules = at.excerpt("rule").filter(|_| is_sound);
-                    ItemKind::Run(Box::new(whole_run(at, written.run, rules, find)))
+                    let is_valid = !file.has_errors();
+                    let at = &mut file.cursor(&format!("item.{i}"));
+                    let rules = at.extract_toml("rule").filter(|_| is_valid);
+                    ItemKind::Run(Box::new(resolve_run(at, raw_run.run, rules, find)))
                 }
-                Kind::Cluster(mut cluster) => {
-                    if let Some(more) = &head.more {
+                RawItemKind::Cluster(mut cluster) => {
+                    if let Some(more) = &header.more {
                         cluster.more = format!("{more}\n{}", cluster.more);
                     }
                     ItemKind::Cluster(cluster)
@@ -135,33 +135,33 @@ pub(super) fn read(text: &str, find: Find<'_>) -> Result<Suite, FileErrors> {
             });
         }
         Suite {
-            name: head.name,
-            title: head.title,
-            notes: head.notes,
-            requirements: read_requirements(file, &written.requirement, &items),
-            variants: read_variants(file, written.variant, &items),
+            name: header.name,
+            title: header.title,
+            notes: header.notes,
+            requirements: resolve_requirements(file, &raw.requirement, &items),
+            variants: resolve_variants(file, raw.variant, &items),
             items,
         }
     })
 }
 
-fn read_requirements(
+fn resolve_requirements(
     file: &mut TomlFile<'_>,
-    tables: &BTreeMap<String, WrittenRequirement>,
+    tables: &BTreeMap<String, RawRequirement>,
     items: &[Item],
 ) -> Vec<Requirement> {
     let ids: Vec<_> = items.iter().map(|item| (&*item.id, &*item.id)).collect();
     let mut requirements = Vec::new();
-    for (name, table) in file.in_order("requirement", tables) {
-        let at = &mut file.at(&format!("requirement.{name}"));
-        let item = at.choose("check", &table.check, &ids);
+    for (name, table) in file.tables_in_order("requirement", tables) {
+        let at = &mut file.cursor(&format!("requirement.{name}"));
+        let item = at.lookup("check", &table.check, &ids);
         requirements.extend(item.map(|item| Requirement {
-            name: prose(name),
-            text: prose(&table.text),
-            check: prose(item),
+            name: leak_unwrapped(name),
+            text: leak_unwrapped(&table.text),
+            check: leak_unwrapped(item),
             bug: table.bug.as_deref().map(|name| Bug {
                 node: "",
-                name: prose(name),
+                name: leak_unwrapped(name),
                 doc: String::new(),
                 fails: None,
                 anomalies: Vec::new(),
@@ -173,36 +173,43 @@ fn read_requirements(
     requirements
 }
 
-fn read_variants(file: &mut TomlFile<'_>, tables: VariantTables, items: &[Item]) -> VariantTables {
+fn resolve_variants(
+    file: &mut TomlFile<'_>,
+    tables: VariantTables,
+    items: &[Item],
+) -> VariantTables {
     let workloads = items.iter().filter_map(|item| match &item.kind {
-        ItemKind::Run(run) => workload_of(&run.options).ok(),
+        ItemKind::Run(run) => resolve_workload(&run.options).ok(),
         _ => None,
     });
     let bugs = workloads.flat_map(|workload| &workload.bugs);
     let bugs: Vec<&str> = bugs.map(|bug| bug.name).collect();
     let ids: Vec<&str> = items.iter().map(|item| item.id.as_str()).collect();
-    variant::read(file, tables, &bugs, &ids)
+    variant::resolve(file, tables, &bugs, &ids)
 }
 
-/// A run needs a workload that exists, with the checks that it leaves out, and possible numbers.
-/// What it does not say is as the file of the workload says.
-fn whole_run(
-    at: &mut At<'_, '_>,
+/// Validates the workload, skipped checks and options of a run item, and adds the item's own
+/// `rules` to the workload. Omitted options take the workload's defaults.
+fn resolve_run(
+    at: &mut TableCursor<'_, '_>,
     mut run: RunItem,
     rules: Option<String>,
-    find: Find<'_>,
+    find: WorkloadResolver<'_>,
 ) -> RunItem {
     let mut workload = find(&run.options.workload)
         .map_err(|error| at.error("workload", error))
         .ok();
     if let (Some(base), Some(rules)) = (workload, rules) {
-        // As a file of its own, so that a run directory has all that it was judged by.
-        let whole = load_workload(&base.options.workload, &format!("{}\n{rules}", base.text));
-        workload = whole
+        // Merge the rules into the workload's source, so that the run directory records everything
+        // that the run was checked against.
+        let merged = load_workload(&base.options.workload, &format!("{}\n{rules}", base.text));
+        workload = merged
             .map_err(|all| at.error("rule", all.errors[0].message.clone()))
             .ok();
     }
-    if let Some(Err(error)) = workload.map(|workload| workload.has_checks(&run.options.without)) {
+    if let Some(Err(error)) =
+        workload.map(|workload| workload.validate_check_names(&run.options.without))
+    {
         at.error("without", error);
     }
     if workload.is_some_and(|workload| workload.is_http()) {
@@ -213,6 +220,6 @@ fn whole_run(
         );
     }
     let defaults = workload.map(|workload| workload.options.clone());
-    run.options = run.options.read(at, &defaults.unwrap_or_default());
+    run.options = run.options.resolve(at, &defaults.unwrap_or_default());
     run
 }

@@ -1,25 +1,25 @@
-//! Reading suites: what is right is read, what is wrong is named.
+//! Tests for parsing suites and for the errors in invalid ones.
 
 use super::*;
 use crate::options::{Concurrency, Fault};
 use crate::registry::workload_by_name;
 
-const HEAD: &str = "[suite]\nname = 's'\ntitle = 't'\n\n";
+const HEADER: &str = "[suite]\nname = 's'\ntitle = 't'\n\n";
 
-fn read(text: &str) -> Result<Suite, FileErrors> {
+fn parse(text: &str) -> Result<Suite, FileErrors> {
     Suite::parse(text, &workload_by_name)
 }
 
 fn errors(items: &str) -> Vec<String> {
-    let text = format!("{HEAD}{items}");
-    let errors = read(&text).expect_err("is wrong").errors;
+    let text = format!("{HEADER}{items}");
+    let errors = parse(&text).expect_err("the suite is invalid").errors;
     errors.iter().map(ToString::to_string).collect()
 }
 
 #[test]
-fn the_example_of_the_format_is_read() {
+fn parses_transcript_run_and_cluster_items() {
     let text = format!(
-        "{HEAD}{}",
+        "{HEADER}{}",
         r#"
 [[item]]
 id = "missing-key"
@@ -49,7 +49,7 @@ kind = "cluster"
 scenario = "quorum.toml"
 "#
     );
-    let suite = read(&text).expect("is right");
+    let suite = parse(&text).expect("the suite is valid");
     assert_eq!((suite.max_points(), suite.items.len()), (7, 3));
     let ItemKind::Transcript(case) = &suite.items[0].kind else {
         panic!("{:?}", suite.items[0]);
@@ -63,23 +63,23 @@ scenario = "quorum.toml"
     assert_eq!(run.options.concurrency, Concurrency::Total(10));
     assert_eq!(run.options.nemesis, [Fault::Partition, Fault::Loss]);
     assert_eq!(run.options.time_limit, 60.0);
-    assert_eq!(run.seeds.from(Seed(7)), [Seed(1), Seed(42)]);
+    assert_eq!(run.seeds.expand(Seed(7)), [Seed(1), Seed(42)]);
     assert_eq!(run.expect, Verdict::Invalid);
 }
 
 #[test]
-fn runs_of_a_workload_file_are_as_the_file_says_unless_the_item_says_otherwise() {
+fn item_options_override_workload_defaults() {
     let file = "[workload]\nmodel='counter'\nlevel='eventual'\n[options]\nnode_count=2\nrate=7\n";
-    let workload = crate::load_workload("mine", file).expect("is right");
+    let workload = crate::load_workload("mine", file).expect("the workload is valid");
     let text = format!(
-        "{HEAD}[[item]]\nid='a'\nkind='run'\nworkload='mine.toml'\nnode_count=5\nseeds=2\n"
+        "{HEADER}[[item]]\nid='a'\nkind='run'\nworkload='mine.toml'\nnode_count=5\nseeds=2\n"
     );
     let find = |name: &str| {
         (name == "mine.toml")
             .then_some(workload)
             .ok_or_else(String::new)
     };
-    let suite = Suite::parse(&text, &find).expect("is right");
+    let suite = Suite::parse(&text, &find).expect("the suite is valid");
     let ItemKind::Run(run) = &suite.items[0].kind else {
         panic!("{:?}", suite.items[0]);
     };
@@ -89,9 +89,9 @@ fn runs_of_a_workload_file_are_as_the_file_says_unless_the_item_says_otherwise()
 }
 
 #[test]
-fn a_workload_without_a_suite_is_graded_by_its_checks() {
-    let saga = workload_by_name("saga").expect("built in");
-    let suite = Suite::of(saga);
+fn default_suite_has_one_item_per_check() {
+    let saga = workload_by_name("saga").expect("the workload is built in");
+    let suite = Suite::from_workload(saga);
     assert_eq!(
         (suite.items.len(), suite.max_points()),
         (saga.checks.len(), 100)
@@ -102,17 +102,20 @@ fn a_workload_without_a_suite_is_graded_by_its_checks() {
         };
         assert_eq!(run.options.without.len(), saga.checks.len() - 1);
         assert!(!run.options.without.contains(&item.id), "{item:?}");
-        assert_eq!(run.options.node_count, 4, "as its file says");
+        assert_eq!(
+            run.options.node_count, 4,
+            "the workload file sets the node count"
+        );
     }
 }
 
 #[test]
-fn what_a_suite_adds_stands_before_what_an_item_adds() {
-    let suite = read(
+fn suite_more_precedes_item_more() {
+    let suite = parse(
         "[suite]\nname='s'\ntitle='t'\nmore=\"[workload.write]\"\n\
          [[item]]\nid='a'\nkind='cluster'\nscenario='x'\nmore='[workload]'\n",
     );
-    let suite = suite.expect("is right");
+    let suite = suite.expect("the suite is valid");
     let ItemKind::Cluster(cluster) = &suite.items[0].kind else {
         panic!("{:?}", suite.items[0]);
     };
@@ -120,7 +123,7 @@ fn what_a_suite_adds_stands_before_what_an_item_adds() {
 }
 
 #[test]
-fn an_unknown_key_is_named_with_its_line() {
+fn reports_unknown_key_with_line() {
     let item = "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'echo'\nnode-cuont = 3\n";
     assert_eq!(
         errors(item),
@@ -140,7 +143,7 @@ fn an_unknown_key_is_named_with_its_line() {
 }
 
 #[test]
-fn every_mistake_is_reported_in_plain_words() {
+fn reports_all_invalid_values() {
     let found = errors(
         "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'ecko'\nnode_count = 'five'\n\
          nemesis = ['partitions']\nrate = true\nconcurrency = 1.5\npoints = -1\n\
@@ -164,7 +167,7 @@ fn every_mistake_is_reported_in_plain_words() {
 }
 
 #[test]
-fn absurd_numbers_are_named_with_their_line() {
+fn reports_out_of_range_numbers_with_line() {
     let found = errors(
         "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'echo'\nnode_count = 1000000000\n\
          \n[[item]]\nid = 'b'\nkind = 'transcript'\ninput = ''\noutput = ''\n\
@@ -182,7 +185,7 @@ fn absurd_numbers_are_named_with_their_line() {
 }
 
 #[test]
-fn what_is_missing_or_double_is_said() {
+fn reports_missing_duplicate_and_unknown_entries() {
     let found = errors("[[item]]\nid = 'a'\nkind = 'transcript'\ninput = 'x'\n");
     assert!(found[0].contains("missing key `output`"), "{found:?}");
     let item = "[[item]]\nid = 'a'\nkind = 'cluster'\nscenario = 'x'\n";
@@ -203,12 +206,12 @@ fn what_is_missing_or_double_is_said() {
         found[0].contains("`id`: expected a string such as \"a-short-name\""),
         "{found:?}"
     );
-    let text = read("[[item]]\nid = 'a'\n").expect_err("no head");
+    let text = parse("[[item]]\nid = 'a'\n").expect_err("the [suite] table is missing");
     assert!(text.to_string().contains("missing table [suite]"));
 }
 
 #[test]
-fn a_bad_regular_expression_and_bad_toml_are_quoted() {
+fn locates_invalid_regex_and_toml_syntax() {
     let item = "[[item]]\nid='a'\nkind='transcript'\ninput=''\noutput='''\nok\n/[a/\n'''\n";
     let found = errors(item);
     assert!(found[0].starts_with("line 11, column 1:"), "{found:?}");
@@ -229,10 +232,10 @@ fn a_bad_regular_expression_and_bad_toml_are_quoted() {
 }
 
 #[test]
-fn what_is_read_is_what_the_schema_allows() {
-    let validator = jsonschema::validator_for(&schema()).expect("a schema");
+fn schema_accepts_valid_and_rejects_invalid_suites() {
+    let validator = jsonschema::validator_for(&schema()).expect("the schema is valid");
     let is_valid = |text: &str| {
-        let file: Value = toml::from_str(text).expect("TOML");
+        let file: Value = toml::from_str(text).expect("the text is valid TOML");
         validator.is_valid(&file)
     };
     for built_in in BUILT_IN {

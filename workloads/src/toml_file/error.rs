@@ -1,12 +1,12 @@
-//! Where in a file something is wrong, with the line quoted.
+//! Errors in a TOML file, with their positions and source lines.
 
 use std::fmt;
 use std::ops::Range;
 
-/// Everything that is wrong with a file.
+/// All errors in a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub struct FileErrors {
-    /// At least one, in the order of the file.
+    /// The errors, in file order. Never empty.
     pub errors: Vec<FileError>,
 }
 
@@ -22,24 +22,25 @@ impl fmt::Display for FileErrors {
     }
 }
 
-/// One thing that is wrong with a file.
+/// An error at a position in a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileError {
-    /// The line, from 1.
+    /// The 1-based line number.
     pub line: usize,
-    /// The character in the line, from 1.
+    /// The 1-based column, in characters.
     pub column: usize,
-    /// The line as it stands in the file.
-    pub quoted: String,
-    /// What is wrong, and what to write instead.
+    /// The text of the line.
+    pub source_line: String,
+    /// A description of the error, often with a suggested fix.
     pub message: String,
 }
 
 impl FileError {
-    /// An error of TOML itself, with how TOML writes what other languages write otherwise.
-    pub(super) fn of_syntax(text: &str, span: &Range<usize>, message: &str) -> Self {
-        let mut error = Self::at(text, span, message);
-        let has = |parts: &[&str]| parts.iter().any(|part| error.quoted.contains(part));
+    /// Creates an error for invalid TOML syntax. Adds a hint if the line has typographic quotes or
+    /// looks like JSON or Python.
+    pub(super) fn syntax(text: &str, span: &Range<usize>, message: &str) -> Self {
+        let mut error = Self::new(text, span, message);
+        let has = |parts: &[&str]| parts.iter().any(|part| error.source_line.contains(part));
         error.message += if has(&["“", "”", "„", "‘", "’"]) {
             ". Replace the typographic quotes with plain quotes (\")"
         } else if has(&["\":"]) {
@@ -56,15 +57,15 @@ impl FileError {
         error
     }
 
-    /// An error at these bytes of a text.
-    pub(super) fn at(text: &str, span: &Range<usize>, message: impl Into<String>) -> Self {
+    /// Creates an error at the start of the byte range `span` of `text`.
+    pub(super) fn new(text: &str, span: &Range<usize>, message: impl Into<String>) -> Self {
         let start = text.floor_char_boundary(span.start.min(text.len()));
         let line_start = text[..start].rfind('\n').map_or(0, |i| i + 1);
-        let quoted = text[line_start..].lines().next().unwrap_or_default();
+        let source_line = text[line_start..].lines().next().unwrap_or_default();
         Self {
             line: text[..start].matches('\n').count() + 1,
             column: text[line_start..start].chars().count() + 1,
-            quoted: quoted.to_owned(),
+            source_line: source_line.to_owned(),
             message: message.into(),
         }
     }
@@ -78,7 +79,7 @@ impl fmt::Display for FileError {
             self.line, self.column, self.message
         )?;
         let number = self.line.to_string();
-        writeln!(f, "  {number} | {}", self.quoted)?;
+        writeln!(f, "  {number} | {}", self.source_line)?;
         let blank = " ".repeat(number.len());
         write!(f, "  {blank} | {}^", " ".repeat(self.column - 1))
     }

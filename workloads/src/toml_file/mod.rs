@@ -1,7 +1,8 @@
-//! TOML files that people write. The types that they are read into say which keys there are, what
-//! they mean and what they may be; the same types give the JSON Schema for editors.
+//! Parsing and validation of handwritten TOML files.
 //!
-//! What is wrong is collected, not thrown: all of it is reported, each with its line quoted.
+//! The types that a file is deserialized into define its keys, their documentation and their
+//! allowed values. The same types generate the JSON Schema for editors. Parsing continues after an
+//! error, so that all errors are reported together, each with its source line.
 
 mod error;
 mod fits;
@@ -16,53 +17,62 @@ use serde::de::DeserializeOwned;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, ValueDeserializer};
 
-use crate::options::{RunOptions, unknown};
+use crate::options::{RunOptions, unknown_name_message};
 pub use error::{FileError, FileErrors};
-pub(crate) use schema::schema_of;
+pub(crate) use schema::strict_schema;
 
-/// The number that a key stands for where it is not said: for `#[serde(default = "...")]`.
+/// Returns `N` as a `T`. Provides numeric defaults for `#[serde(default = "...")]`.
 pub(crate) fn number<const N: u16, T: From<u16>>() -> T {
     N.into()
 }
 
-/// A text of a file that lives as long as the process. Lines of the file are no lines of the text.
-pub(crate) fn prose(text: &str) -> &'static str {
+/// Collapses all whitespace in `text`, including line breaks, to single spaces. Leaks the result to
+/// give it a `'static` lifetime.
+pub(crate) fn leak_unwrapped(text: &str) -> &'static str {
     text.split_whitespace().collect::<Vec<_>>().join(" ").leak()
 }
 
-/// A value with its place in the file.
-type Placed<'a> = Spanned<DeValue<'a>>;
+/// A TOML value with its byte range in the file.
+type SpannedValue<'a> = Spanned<DeValue<'a>>;
 
-/// A file that is being read, and what is wrong with it so far.
+/// A TOML file that is being validated, with the errors found so far.
 pub(crate) struct TomlFile<'a> {
     text: &'a str,
-    root: Placed<'a>,
+    root: SpannedValue<'a>,
     errors: Vec<FileError>,
 }
 
 impl<'a> TomlFile<'a> {
-    /// Reads a file. `check` gets what stands in it, without what could not be read, and finds the
-    /// mistakes that no single value shows.
-    pub(crate) fn read<T: DeserializeOwned + JsonSchema, U>(
+    /// Parses `text`, validates it against the schema of `T`, and calls `check` for the validation
+    /// that involves several values. Invalid values are removed or replaced with placeholders
+    /// before `check` sees them.
+    ///
+    /// # Errors
+    ///
+    /// Returns all errors, sorted by position.
+    pub(crate) fn parse<T: DeserializeOwned + JsonSchema, U>(
         text: &'a str,
         check: impl FnOnce(&mut Self, T) -> U,
     ) -> Result<U, FileErrors> {
-        let (root, syntax) = DeTable::parse_recoverable(text);
+        let (root, syntax_errors) = DeTable::parse_recoverable(text);
         let span = root.span();
         let mut file = Self {
             text,
             root: Spanned::new(span, DeValue::Table(root.into_inner())),
             errors: Vec::new(),
         };
-        for error in &syntax {
-            let error = FileError::of_syntax(text, &error.span().unwrap_or(0..0), error.message());
-            // One mistake confuses the parser for the rest of its line.
+        for error in &syntax_errors {
+            let error = FileError::syntax(text, &error.span().unwrap_or(0..0), error.message());
+            // A syntax error causes follow-up errors on the same line, so keep only the first.
             if file.errors.iter().all(|other| other.line != error.line) {
                 file.errors.push(error);
             }
         }
-        let read = syntax.is_empty().then(|| file.value::<T>()).flatten();
-        let checked = read.map(|read| check(&mut file, read));
+        let value = syntax_errors
+            .is_empty()
+            .then(|| file.deserialize::<T>())
+            .flatten();
+        let checked = value.map(|value| check(&mut file, value));
         let mut errors = file.errors;
         errors.sort_by_key(|e| (e.line, e.column));
         errors.dedup();
@@ -72,31 +82,31 @@ impl<'a> TomlFile<'a> {
         }
     }
 
-    /// What is sound of the file; the rest is named.
-    fn value<T: DeserializeOwned + JsonSchema>(&mut self) -> Option<T> {
-        self.root = self.sound("", &schema_of::<T>(), self.root.clone())?;
+    /// Deserializes the valid part of the file, and reports errors for the rest.
+    fn deserialize<T: DeserializeOwned + JsonSchema>(&mut self) -> Option<T> {
+        self.root = self.recover("", &strict_schema::<T>(), self.root.clone())?;
         let value = T::deserialize(ValueDeserializer::from(self.root.clone()));
         let value = value.map_err(|e| self.error(e.span().unwrap_or(0..0), e.message()));
         value.ok()
     }
 
-    /// Something is wrong here.
+    /// Reports an error at the byte range `span`.
     pub(crate) fn error(&mut self, span: Range<usize>, message: impl Into<String>) {
-        self.errors.push(FileError::at(self.text, &span, message));
+        self.errors.push(FileError::new(self.text, &span, message));
     }
 
-    /// Whether something is wrong so far.
+    /// Returns whether any error has been reported.
     pub(crate) fn has_errors(&self) -> bool {
         !self.errors.is_empty()
     }
 
-    /// The tables `[key.NAME]` in the order in which they are written.
-    pub(crate) fn in_order<'t, T>(
+    /// Returns the `[key.NAME]` tables in file order, and reports an error for each invalid name.
+    pub(crate) fn tables_in_order<'t, T>(
         &mut self,
         key: &str,
         tables: &'t BTreeMap<String, T>,
     ) -> Vec<(&'t str, &'t T)> {
-        let mut at = self.at(key);
+        let mut at = self.cursor(key);
         let mut all: Vec<_> = tables
             .iter()
             .map(|(name, table)| (name.as_str(), table))
@@ -122,35 +132,36 @@ impl<'a> TomlFile<'a> {
         all
     }
 
-    /// The table at a path such as `item.0`, or the last one on the way there.
-    pub(crate) fn at<'f>(&'f mut self, path: &str) -> At<'f, 'a> {
+    /// Returns a cursor for the table at a dotted path such as `item.0`. Path segments that do not
+    /// exist are skipped.
+    pub(crate) fn cursor<'f>(&'f mut self, path: &str) -> TableCursor<'f, 'a> {
         let mut table = &self.root;
-        for step in path.split('.') {
+        for segment in path.split('.') {
             let next = match table.get_ref() {
-                DeValue::Array(list) => step.parse().ok().and_then(|i: usize| list.get(i)),
-                other => other.get(step),
+                DeValue::Array(list) => segment.parse().ok().and_then(|i: usize| list.get(i)),
+                other => other.get(segment),
             };
             table = next.unwrap_or(table);
         }
         let table = table.clone();
-        At { file: self, table }
+        TableCursor { file: self, table }
     }
 }
 
-/// A table of a file that is being read.
-pub(crate) struct At<'f, 'a> {
+/// A table of a [`TomlFile`], used to test for keys and to report errors at their positions.
+pub(crate) struct TableCursor<'f, 'a> {
     file: &'f mut TomlFile<'a>,
-    table: Placed<'a>,
+    table: SpannedValue<'a>,
 }
 
-impl At<'_, '_> {
-    /// Whether it has a key.
-    pub(crate) fn has(&self, key: &str) -> bool {
+impl TableCursor<'_, '_> {
+    /// Returns whether the table contains `key`.
+    pub(crate) fn contains_key(&self, key: &str) -> bool {
         self.table.get_ref().get(key).is_some()
     }
 
-    /// The choice that a key names; that there is none of this name is an error.
-    pub(crate) fn choose<T: Copy>(
+    /// Returns the value for `name` in `choices`. Reports an error at `key` if there is none.
+    pub(crate) fn lookup<T: Copy>(
         &mut self,
         key: &str,
         name: &str,
@@ -160,38 +171,39 @@ impl At<'_, '_> {
         if found.is_none() {
             self.error(
                 key,
-                unknown(key, name, choices.iter().map(|(name, _)| *name)),
+                unknown_name_message(key, name, choices.iter().map(|(name, _)| *name)),
             );
         }
         Some(found?.1)
     }
 
-    /// A key with its value, as a file of its own.
-    pub(crate) fn excerpt(&self, key: &str) -> Option<String> {
+    /// Serializes `key` and its value as a standalone TOML document.
+    pub(crate) fn extract_toml(&self, key: &str) -> Option<String> {
         let value = ValueDeserializer::from(self.table.get_ref().get(key)?.clone());
         let value: toml::Value = serde::Deserialize::deserialize(value).ok()?;
         toml::to_string(&BTreeMap::from([(key, value)])).ok()
     }
 
-    /// Something is wrong with the value of a key, or with the whole table if it has no such key.
-    /// What was wrong before is not wrong again.
+    /// Reports an error at the value of `key`, or at the whole table if the key is absent.
+    /// Suppresses follow-up errors about a value that was already rejected.
     pub(crate) fn error(&mut self, key: &str, message: impl Into<String>) {
-        self.error_in(key, "", message);
+        self.error_at_substring(key, "", message);
     }
 
-    /// The same about the whole table, unless it may only follow from an earlier mistake.
+    /// Reports an error at the whole table, unless the file has an earlier error that may have
+    /// caused it.
     pub(crate) fn error_if_first(&mut self, message: &str) {
         if !self.file.has_errors() {
             self.error("", message);
         }
     }
 
-    /// The same, where a text begins in the value.
-    pub(crate) fn error_in(&mut self, key: &str, part: &str, message: impl Into<String>) {
+    /// Like `error`, but points at the first occurrence of `part` within the value.
+    pub(crate) fn error_at_substring(&mut self, key: &str, part: &str, message: impl Into<String>) {
         let span = self.table.get_ref().get(key).unwrap_or(&self.table).span();
         if !span.is_empty() {
-            let before = self.file.text[span.clone()].find(part).unwrap_or(0);
-            self.file.error(span.start + before..span.end, message);
+            let offset = self.file.text[span.clone()].find(part).unwrap_or(0);
+            self.file.error(span.start + offset..span.end, message);
         } else if !self.file.has_errors() {
             self.file.error(span, message);
         }
@@ -199,13 +211,14 @@ impl At<'_, '_> {
 }
 
 impl RunOptions {
-    /// These options as far as a table has them, and otherwise those of a workload.
-    pub(crate) fn read(self, at: &mut At<'_, '_>, defaults: &Self) -> Self {
-        let mut options = self.or(defaults, |key| at.has(key));
+    /// Takes the options that the table omits from `defaults`, and reports an error if the result
+    /// is invalid.
+    pub(crate) fn resolve(self, at: &mut TableCursor<'_, '_>, defaults: &Self) -> Self {
+        let mut options = self.with_defaults(defaults, |key| at.contains_key(key));
         options.workload_text.clone_from(&defaults.workload_text);
-        if let Err(wrong) = options.check() {
-            let key = format!("`{}`:", wrong.key);
-            at.error(wrong.key, wrong.to_string().replace(&wrong.flag(), &key));
+        if let Err(error) = options.validate() {
+            let key = format!("`{}`:", error.key);
+            at.error(error.key, error.to_string().replace(&error.flag(), &key));
         }
         options
     }

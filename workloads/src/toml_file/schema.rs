@@ -1,30 +1,32 @@
-//! The JSON Schema of a file, from the type that it is read into.
+//! Generates the JSON Schema of a file from the type that it is deserialized into.
 
 use schemars::generate::SchemaSettings;
 use schemars::transform::transform_subschemas;
 use schemars::{JsonSchema, Schema};
 use serde_json::{Value, json};
 
-/// The schema of a type, in which no table has other keys than those that are named.
-pub(crate) fn schema_of<T: JsonSchema>() -> Value {
+/// Returns the JSON Schema of `T`, with subschemas inlined and unknown keys forbidden in every
+/// table.
+pub(crate) fn strict_schema<T: JsonSchema>() -> Value {
     let settings = SchemaSettings::draft2020_12().with(|s| s.inline_subschemas = true);
     let mut schema = settings.into_generator().into_root_schema_for::<T>();
-    close(&mut schema);
+    deny_unknown_keys(&mut schema);
     schema.into()
 }
 
-fn close(schema: &mut Schema) {
+fn deny_unknown_keys(schema: &mut Schema) {
     remove_null(schema);
     if schema.get("properties").is_some() && schema.get("type").is_some() {
         match schema.remove("oneOf").or_else(|| schema.remove("anyOf")) {
-            Some(kinds) => repeat_in_kinds(schema, kinds),
+            Some(variants) => distribute_to_variants(schema, variants),
             None => drop(schema.insert("additionalProperties".to_owned(), json!(false))),
         }
     }
-    transform_subschemas(&mut close, schema);
+    transform_subschemas(&mut deny_unknown_keys, schema);
 }
 
-/// TOML has no null: what is optional is left out. That it is empty then goes without saying.
+/// Removes `null` from the allowed types, because TOML has no null and omits optional keys instead.
+/// Also removes defaults that are zero, false or empty.
 fn remove_null(schema: &mut Schema) {
     let empty = [
         json!(null),
@@ -56,13 +58,12 @@ fn remove_null(schema: &mut Schema) {
     }
 }
 
-/// What a table has in any case is repeated in each of its kinds: only so can a schema forbid other
-/// keys in a way that every editor knows.
-fn repeat_in_kinds(schema: &mut Schema, mut kinds: Value) {
+/// Copies shared properties into each `oneOf` variant, so that `additionalProperties: false` works.
+fn distribute_to_variants(schema: &mut Schema, mut variants: Value) {
     for key in ["properties", "required"] {
         let common = schema.remove(key).unwrap_or_default();
-        for kind in kinds.as_array_mut().into_iter().flatten() {
-            match (&mut kind[key], common.clone()) {
+        for variant in variants.as_array_mut().into_iter().flatten() {
+            match (&mut variant[key], common.clone()) {
                 (Value::Object(own), Value::Object(common)) => own.extend(common),
                 (Value::Array(own), Value::Array(common)) => own.extend(common),
                 _ => {}
@@ -70,16 +71,16 @@ fn repeat_in_kinds(schema: &mut Schema, mut kinds: Value) {
         }
     }
     *schema = Schema::default();
-    schema.insert("oneOf".to_owned(), kinds);
+    schema.insert("oneOf".to_owned(), variants);
 }
 
 #[cfg(test)]
 mod tests {
     use crate::{campaign, scenario, suite, workload_file};
 
-    /// `UPDATE_SCHEMAS=1` writes the published files anew.
+    /// Run with `UPDATE_SCHEMAS=1` to regenerate the published schema files.
     #[test]
-    fn published_schemas_are_these() {
+    fn published_schemas_are_up_to_date() {
         for (name, schema) in [
             ("campaign", campaign::schema()),
             ("scenario", scenario::schema()),
@@ -87,12 +88,12 @@ mod tests {
             ("workload", workload_file::schema()),
         ] {
             let path = format!("{}/schemas/{name}.json", env!("CARGO_MANIFEST_DIR"));
-            let now = format!("{schema:#}\n");
+            let generated = format!("{schema:#}\n");
             if std::env::var_os("UPDATE_SCHEMAS").is_some() {
-                std::fs::write(&path, &now).expect("can be written");
+                std::fs::write(&path, &generated).expect("the schema file is writable");
             }
             let published = std::fs::read_to_string(&path).unwrap_or_default();
-            assert_eq!(published, now, "run this test with UPDATE_SCHEMAS=1");
+            assert_eq!(published, generated, "run this test with UPDATE_SCHEMAS=1");
         }
     }
 }

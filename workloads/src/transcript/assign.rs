@@ -1,67 +1,76 @@
-//! Which written line stands for which expected line.
+//! Assigns actual output lines to expected lines.
 //!
-//! Lines that say what they answer are found wherever they stand: that is a matching in a
-//! bipartite graph, as large as it can be. All other lines are found in their order among the
-//! lines that are left: that is a common subsequence, as long as it can be. Where the first has a
-//! choice, it takes lines that the second cannot use.
+//! Responses can appear in any order, so they are assigned by a maximum bipartite matching. All
+//! other lines must appear in order, so they are assigned by a longest common subsequence of the
+//! remaining lines. Where the matching has a choice, it prefers lines that the subsequence cannot
+//! use.
 
-/// An expected line, and the written lines that it could be (ascending).
+/// The actual lines that match one expected line.
 #[derive(Debug)]
-pub(super) struct Wanted {
-    pub(super) keyed: bool,
-    pub(super) fits: Vec<usize>,
+pub(super) struct Candidates {
+    /// Whether the line may appear in any order.
+    pub(super) is_unordered: bool,
+    /// The indices of the matching lines, in ascending order.
+    pub(super) lines: Vec<usize>,
 }
 
-/// For each expected line the written line that stands for it; each is used once.
-pub(super) fn assign(wanted: &[Wanted], lines: usize) -> Vec<Option<usize>> {
-    let mut assigned = vec![None; wanted.len()];
-    let mut contested = vec![false; lines];
-    for line in wanted.iter().filter(|w| !w.keyed).flat_map(|w| &w.fits) {
+/// Returns, for each expected line, the index of the actual line assigned to it. Each actual line
+/// is used at most once.
+pub(super) fn assign_lines(candidates: &[Candidates], line_count: usize) -> Vec<Option<usize>> {
+    let mut assigned = vec![None; candidates.len()];
+    let mut contested = vec![false; line_count];
+    for line in candidates
+        .iter()
+        .filter(|w| !w.is_unordered)
+        .flat_map(|w| &w.lines)
+    {
         contested[*line] = true;
     }
-    match_keyed(wanted, &contested, &mut assigned);
-    let mut taken = vec![false; lines];
+    match_unordered(candidates, &contested, &mut assigned);
+    let mut taken = vec![false; line_count];
     for line in assigned.iter().flatten() {
         taken[*line] = true;
     }
-    match_in_order(wanted, &taken, &mut assigned);
+    match_in_order(candidates, &taken, &mut assigned);
     assigned
 }
 
-/// Adds the written lines one by one and keeps each for which the matching can be made larger.
-fn match_keyed(wanted: &[Wanted], contested: &[bool], assigned: &mut [Option<usize>]) {
-    let mut open = wanted
+/// Computes a maximum matching for the unordered lines with augmenting paths (Kuhn's algorithm).
+/// Lines that an ordered line could also use are tried last.
+fn match_unordered(candidates: &[Candidates], contested: &[bool], assigned: &mut [Option<usize>]) {
+    let mut unmatched = candidates
         .iter()
-        .filter(|w| w.keyed && !w.fits.is_empty())
+        .filter(|w| w.is_unordered && !w.lines.is_empty())
         .count();
     let free = (0..contested.len()).filter(|line| !contested[*line]);
-    let wished = (0..contested.len()).filter(|line| contested[*line]);
-    for line in free.chain(wished) {
-        if open == 0 {
+    let shared = (0..contested.len()).filter(|line| contested[*line]);
+    for line in free.chain(shared) {
+        if unmatched == 0 {
             return;
         }
-        let mut visited = vec![false; wanted.len()];
-        if augment(line, wanted, assigned, &mut visited) {
-            open -= 1;
+        let mut visited = vec![false; candidates.len()];
+        if augment(line, candidates, assigned, &mut visited) {
+            unmatched -= 1;
         }
     }
 }
 
-/// Finds a place for a line, if need be by moving others.
+/// Searches for an augmenting path from `line`, and reassigns the lines along it. Returns whether
+/// there is one.
 fn augment(
     line: usize,
-    wanted: &[Wanted],
+    candidates: &[Candidates],
     assigned: &mut [Option<usize>],
     visited: &mut [bool],
 ) -> bool {
-    for (i, want) in wanted.iter().enumerate() {
-        if !want.keyed || visited[i] || want.fits.binary_search(&line).is_err() {
+    for (i, entry) in candidates.iter().enumerate() {
+        if !entry.is_unordered || visited[i] || entry.lines.binary_search(&line).is_err() {
             continue;
         }
         visited[i] = true;
         let free = match assigned[i] {
             None => true,
-            Some(other) => augment(other, wanted, assigned, visited),
+            Some(other) => augment(other, candidates, assigned, visited),
         };
         if free {
             assigned[i] = Some(line);
@@ -71,24 +80,28 @@ fn augment(
     false
 }
 
-/// The longest common subsequence of what is expected and what is left.
-fn match_in_order(wanted: &[Wanted], taken: &[bool], assigned: &mut [Option<usize>]) {
-    let rows: Vec<usize> = (0..wanted.len()).filter(|i| !wanted[*i].keyed).collect();
+/// Assigns the ordered lines by a longest common subsequence with the lines that are not `taken`.
+fn match_in_order(candidates: &[Candidates], taken: &[bool], assigned: &mut [Option<usize>]) {
+    let rows: Vec<usize> = (0..candidates.len())
+        .filter(|i| !candidates[*i].is_unordered)
+        .collect();
     let columns: Vec<usize> = (0..taken.len()).filter(|line| !taken[*line]).collect();
-    let fits = |i: usize, j: usize| wanted[rows[i]].fits.binary_search(&columns[j]).is_ok();
-    // best[i][j]: how many of rows i.. can be found in columns j..
+    let is_match =
+        |i: usize, j: usize| candidates[rows[i]].lines.binary_search(&columns[j]).is_ok();
+    // `best[i][j]` is the length of the longest common subsequence of `rows[i..]` and
+    // `columns[j..]`.
     let mut best = vec![vec![0_u32; columns.len() + 1]; rows.len() + 1];
     for i in (0..rows.len()).rev() {
         for j in (0..columns.len()).rev() {
             best[i][j] = best[i + 1][j].max(best[i][j + 1]);
-            if fits(i, j) {
+            if is_match(i, j) {
                 best[i][j] = best[i][j].max(1 + best[i + 1][j + 1]);
             }
         }
     }
     let (mut i, mut j) = (0, 0);
     while i < rows.len() && j < columns.len() {
-        if fits(i, j) && best[i][j] == 1 + best[i + 1][j + 1] {
+        if is_match(i, j) && best[i][j] == 1 + best[i + 1][j + 1] {
             assigned[rows[i]] = Some(columns[j]);
             (i, j) = (i + 1, j + 1);
         } else if best[i][j] == best[i][j + 1] {
@@ -104,54 +117,56 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn wanted(keyed: bool, fits: &[usize]) -> Wanted {
-        Wanted {
-            keyed,
-            fits: fits.to_vec(),
+    fn candidates(is_unordered: bool, lines: &[usize]) -> Candidates {
+        Candidates {
+            is_unordered,
+            lines: lines.to_vec(),
         }
     }
 
     #[test]
-    fn the_first_line_that_fits_is_not_always_the_right_one() {
-        let all = [wanted(true, &[0, 1]), wanted(true, &[0])];
-        assert_eq!(assign(&all, 2), [Some(1), Some(0)]);
+    fn matching_is_not_greedy() {
+        let all = [candidates(true, &[0, 1]), candidates(true, &[0])];
+        assert_eq!(assign_lines(&all, 2), [Some(1), Some(0)]);
     }
 
     #[test]
-    fn other_lines_keep_their_order() {
-        let all = [wanted(false, &[1]), wanted(false, &[0])];
-        assert_eq!(assign(&all, 2).iter().flatten().count(), 1);
-        let all = [wanted(false, &[0, 1]), wanted(false, &[0, 2])];
-        assert_eq!(assign(&all, 3), [Some(0), Some(2)]);
+    fn ordered_lines_keep_their_order() {
+        let all = [candidates(false, &[1]), candidates(false, &[0])];
+        assert_eq!(assign_lines(&all, 2).iter().flatten().count(), 1);
+        let all = [candidates(false, &[0, 1]), candidates(false, &[0, 2])];
+        assert_eq!(assign_lines(&all, 3), [Some(0), Some(2)]);
     }
 
     #[test]
-    fn a_keyed_line_leaves_to_others_what_only_they_need() {
-        let all = [wanted(true, &[0, 1]), wanted(false, &[0])];
-        assert_eq!(assign(&all, 2), [Some(1), Some(0)]);
+    fn unordered_line_prefers_uncontested_match() {
+        let all = [candidates(true, &[0, 1]), candidates(false, &[0])];
+        assert_eq!(assign_lines(&all, 2), [Some(1), Some(0)]);
     }
 
-    /// The largest number of expected lines that can be matched, by trying everything.
-    fn brute(wanted: &[Wanted], i: usize, used: u32, next: usize) -> usize {
-        let Some(want) = wanted.get(i) else { return 0 };
-        let mut best = brute(wanted, i + 1, used, next);
-        for line in &want.fits {
-            if used & (1 << line) != 0 || (!want.keyed && *line < next) {
+    /// Returns the maximum number of expected lines that can be matched, by exhaustive search.
+    fn brute_force(candidates: &[Candidates], i: usize, used: u32, next: usize) -> usize {
+        let Some(entry) = candidates.get(i) else {
+            return 0;
+        };
+        let mut best = brute_force(candidates, i + 1, used, next);
+        for line in &entry.lines {
+            if used & (1 << line) != 0 || (!entry.is_unordered && *line < next) {
                 continue;
             }
-            let after = if want.keyed { next } else { line + 1 };
-            best = best.max(1 + brute(wanted, i + 1, used | (1 << line), after));
+            let after = if entry.is_unordered { next } else { line + 1 };
+            best = best.max(1 + brute_force(candidates, i + 1, used | (1 << line), after));
         }
         best
     }
 
-    fn tables(keyed: bool) -> impl Strategy<Value = Vec<Wanted>> {
+    fn arb_candidates(keyed: bool) -> impl Strategy<Value = Vec<Candidates>> {
         let fits = prop::collection::btree_set(0..6_usize, 0..4);
         prop::collection::vec(fits, 0..6).prop_map(move |rows| {
             rows.into_iter()
-                .map(|fits| Wanted {
-                    keyed,
-                    fits: fits.into_iter().collect(),
+                .map(|fits| Candidates {
+                    is_unordered: keyed,
+                    lines: fits.into_iter().collect(),
                 })
                 .collect()
         })
@@ -159,16 +174,16 @@ mod tests {
 
     proptest! {
         #[test]
-        fn as_many_as_can_be_are_matched(all in prop_oneof![tables(true), tables(false)]) {
-            let assigned = assign(&all, 6);
+        fn assignment_has_maximum_size(all in prop_oneof![arb_candidates(true), arb_candidates(false)]) {
+            let assigned = assign_lines(&all, 6);
             let mut used: Vec<_> = assigned.iter().flatten().collect();
             let count = used.len();
-            prop_assert_eq!(count, brute(&all, 0, 0, 0));
+            prop_assert_eq!(count, brute_force(&all, 0, 0, 0));
             used.sort_unstable();
             used.dedup();
             prop_assert_eq!(used.len(), count, "each line is used once");
             for (want, line) in all.iter().zip(&assigned) {
-                prop_assert!(line.is_none_or(|line| want.fits.contains(&line)));
+                prop_assert!(line.is_none_or(|line| want.lines.contains(&line)));
             }
         }
     }

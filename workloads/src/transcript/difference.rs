@@ -1,19 +1,19 @@
-//! The fields in which a line differs from what was expected.
+//! Field-level differences between an actual and an expected line.
 
 use std::fmt;
 
 use serde::Serialize;
 
-use crate::pattern::Field;
+use crate::pattern::FieldComparison;
 
-/// One field in which a line differs from what was expected.
+/// A field in which an actual line differs from the expected line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Difference {
-    /// Where: `body.value`; empty for the whole line.
+    /// The dotted path of the field, such as `body.value`. Empty for the whole line.
     pub path: String,
-    /// What was expected, as JSON.
+    /// The expected value, as JSON.
     pub expected: String,
-    /// What was there, as JSON; nothing if the field was missing.
+    /// The actual value as JSON, or `None` if the field is missing.
     pub got: Option<String>,
 }
 
@@ -31,15 +31,15 @@ impl fmt::Display for Difference {
     }
 }
 
-/// Every expected field that is missing or different.
-pub(super) fn differences(fields: &[Field]) -> Vec<Difference> {
-    let wrong = fields.iter().filter(|field| !field.fits).cloned();
-    wrong
+/// Returns a difference for each expected field that is missing or does not match.
+pub(super) fn differences(fields: &[FieldComparison]) -> Vec<Difference> {
+    let mismatched = fields.iter().filter(|field| !field.is_match).cloned();
+    mismatched
         .map(
-            |Field {
+            |FieldComparison {
                  path,
                  expected,
-                 got,
+                 actual: got,
                  ..
              }| Difference {
                 path,
@@ -52,24 +52,28 @@ pub(super) fn differences(fields: &[Field]) -> Vec<Difference> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Actual, Case};
+    use super::super::{ActualLine, Case};
     use super::*;
-    use crate::pattern::Known;
+    use crate::pattern::OwnedBindings;
 
-    fn differ(expected: &str, actual: &str, strict: bool) -> Vec<String> {
-        let case = Case::parse("", expected).expect("a case");
-        differences(&case.expected[0].compare(&Actual::new(actual), strict, &Known::default()))
-            .iter()
-            .map(ToString::to_string)
-            .collect()
+    fn diff(expected: &str, actual: &str, strict: bool) -> Vec<String> {
+        let case = Case::parse("", expected).expect("the case is valid");
+        differences(&case.expected[0].compare(
+            &ActualLine::new(actual),
+            strict,
+            &OwnedBindings::default(),
+        ))
+        .iter()
+        .map(ToString::to_string)
+        .collect()
     }
 
     #[test]
-    fn a_difference_says_where_and_what() {
+    fn difference_has_path_and_values() {
         let expected = r#"{"dest":"c1","body":{"type":"read_ok","value":5,"ts":1.5}}"#;
         let actual = r#"{"dest":"c1","body":{"type":"read_ok","value":3},"src":"n1"}"#;
         assert_eq!(
-            differ(expected, actual, false),
+            diff(expected, actual, false),
             [
                 "body.ts: expected 1.5, but it is missing",
                 "body.value: expected 5, got 3"
@@ -78,62 +82,62 @@ mod tests {
     }
 
     #[test]
-    fn numbers_count_by_value_and_lists_as_a_whole() {
-        assert!(differ(r#"{"a":[1,2]}"#, r#"{"a":[1.0,2e0],"b":1}"#, false).is_empty());
+    fn numbers_compare_by_value_and_lists_exactly() {
+        assert!(diff(r#"{"a":[1,2]}"#, r#"{"a":[1.0,2e0],"b":1}"#, false).is_empty());
         assert_eq!(
-            differ(r#"{"a":[1]}"#, r#"{"a":[1,2]}"#, false),
+            diff(r#"{"a":[1]}"#, r#"{"a":[1,2]}"#, false),
             ["a: expected [1], got [1,2]"]
         );
-        // Inside a list nothing may be added either.
-        let more = differ(r#"{"a":[{"x":1}]}"#, r#"{"a":[{"x":1,"y":2}]}"#, false);
+        // Objects inside a list may not have extra fields either.
+        let more = diff(r#"{"a":[{"x":1}]}"#, r#"{"a":[{"x":1,"y":2}]}"#, false);
         assert_eq!(more.len(), 1);
     }
 
     #[test]
-    fn a_msg_id_counts_only_when_strict() {
+    fn msg_id_is_compared_only_when_strict() {
         let expected = r#"{"body":{"in_reply_to":1,"msg_id":0}}"#;
         let actual = r#"{"body":{"in_reply_to":1,"msg_id":7}}"#;
-        assert!(differ(expected, actual, false).is_empty());
+        assert!(diff(expected, actual, false).is_empty());
         assert_eq!(
-            differ(expected, actual, true),
+            diff(expected, actual, true),
             ["body.msg_id: expected 0, got 7"]
         );
-        // A body without an envelope is a body, too.
+        // The same holds for a body without an envelope.
         assert!(
-            differ(
+            diff(
                 r#"{"in_reply_to":1,"msg_id":0}"#,
                 r#"{"in_reply_to":1}"#,
                 false
             )
             .is_empty()
         );
-        // So is one that answers nothing.
+        // It also holds for a message that is not a response.
         let (expected, actual) = (r#"{"body":{"msg_id":0}}"#, r#"{"body":{"msg_id":1}}"#);
-        assert!(differ(expected, actual, false).is_empty());
-        assert_eq!(differ(expected, actual, true).len(), 1);
+        assert!(diff(expected, actual, false).is_empty());
+        assert_eq!(diff(expected, actual, true).len(), 1);
     }
 
     #[test]
-    fn a_bare_body_is_looked_for_in_an_envelope() {
+    fn bare_body_matches_inside_envelope() {
         let expected = r#"{"type":"read_ok","value":5}"#;
         let message = |value: u8| {
             format!(r#"{{"src":"n1","dest":"c1","body":{{"type":"read_ok","value":{value}}}}}"#)
         };
-        assert!(differ(expected, &message(5), true).is_empty());
+        assert!(diff(expected, &message(5), true).is_empty());
         assert_eq!(
-            differ(expected, &message(3), false),
+            diff(expected, &message(3), false),
             ["value: expected 5, got 3"]
         );
-        // What is no message may have a field `body` of its own.
+        // A line that is not a message may have its own `body` field.
         let page = r#"{"status":200,"body":{"status":404}}"#;
-        assert!(differ(r#"{"status":200}"#, page, false).is_empty());
+        assert!(diff(r#"{"status":200}"#, page, false).is_empty());
     }
 
     #[test]
-    fn an_object_is_not_contained_in_anything_else() {
-        assert_eq!(differ("{}", "[]", false), ["the line: expected {}, got []"]);
+    fn object_does_not_match_other_types() {
+        assert_eq!(diff("{}", "[]", false), ["the line: expected {}, got []"]);
         assert_eq!(
-            differ(r#"{"body":{}}"#, r#"{"body":null}"#, false),
+            diff(r#"{"body":{}}"#, r#"{"body":null}"#, false),
             ["body: expected {}, got null"]
         );
     }

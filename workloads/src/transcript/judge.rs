@@ -1,97 +1,100 @@
-//! Comparing what was written with what was expected.
+//! Checks a program's output against a transcript case.
 
 use checker::Verdict;
 use serde::Serialize;
 
-use super::assign::{Wanted, assign};
+use super::assign::{Candidates, assign_lines};
 use super::difference::{Difference, differences};
-use super::expected::{Actual, Expected};
-use super::nearest::nearest;
+use super::expected::{ActualLine, ExpectedLine};
+use super::nearest::find_nearest;
 use super::second;
-use super::variables::{first_values, solve};
-use super::{Case, Counted};
-use crate::pattern::{Field, Known};
+use super::variables::{greedy_bindings, search_bindings};
+use super::{Case, CountedLine};
+use crate::pattern::{FieldComparison, OwnedBindings};
 
-/// Maximum number of characters that are quoted of a line.
-const QUOTED: usize = 120;
+/// Maximum number of characters of a line that a message quotes.
+const MAX_QUOTED_CHARS: usize = 120;
 
-/// How a case ended, as far as its output tells.
+/// The result of checking a program's output against a case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TranscriptResult {
-    /// Valid when every expected line came, and no request was answered twice.
+    /// The verdict. It is valid if every expected line appeared, all line counts are in range, and
+    /// no request got a duplicate response.
     pub verdict: Verdict,
-    /// Whether the case would have accepted nearly everything.
+    /// Whether the case is so weak that it accepts almost any output.
     pub weak: bool,
-    /// One sentence about what is missing or weak; empty when there is nothing to say.
+    /// A description of the failure or weakness. Empty if there is none.
     pub note: String,
-    /// How many expected lines came.
+    /// The number of expected lines that appeared.
     pub matched: usize,
-    /// The expected lines that did not come.
-    pub missing: Vec<Mismatch>,
-    /// Whether all has come that must come, so that waiting can only make it worse.
+    /// The expected lines that did not appear.
+    pub missing: Vec<MissingLine>,
+    /// Whether all required output has appeared, so that more output cannot improve the verdict.
     pub is_complete: bool,
 }
 
-/// An expected line that did not come.
+/// An expected line that did not appear in the output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Mismatch {
-    /// Which of the expected lines, from 1.
+pub struct MissingLine {
+    /// The 1-based position among the expected lines.
     pub line: usize,
-    /// The line as it stands in the suite.
+    /// The line as written in the suite.
     pub expected: String,
-    /// The line that came nearest; nothing when no line was left.
-    pub nearest: Option<Nearest>,
-    /// In which fields the nearest line differs.
+    /// The most similar unassigned output line, if there is one.
+    pub nearest: Option<NearestLine>,
+    /// The fields in which the nearest line differs.
     pub differences: Vec<Difference>,
     #[serde(skip)]
-    pub(super) fields: Vec<Field>,
+    pub(super) fields: Vec<FieldComparison>,
 }
 
-/// A line that the program wrote.
+/// The output line that is most similar to a missing line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Nearest {
-    /// Which line of its stdout, from 1.
+pub struct NearestLine {
+    /// The 1-based line number in stdout.
     pub line: usize,
-    /// The line.
+    /// The text of the line.
     pub text: String,
 }
 
 impl Case {
-    /// Judges the lines that a program has written so far, in the order in which it wrote them.
+    /// Checks the lines that a program has written so far, in output order.
     #[must_use]
-    pub fn judge<S: AsRef<str>>(&self, output: &[S]) -> TranscriptResult {
-        let lines: Vec<Actual> = output.iter().map(|l| Actual::new(l.as_ref())).collect();
-        let accepted = |known: &Known| !self.assign(&lines, known).contains(&None);
-        let first = first_values(&self.expected, &lines, self.strict);
-        let solved = match accepted(&first) {
+    pub fn check<S: AsRef<str>>(&self, output: &[S]) -> TranscriptResult {
+        let lines: Vec<ActualLine> = output.iter().map(|l| ActualLine::new(l.as_ref())).collect();
+        let is_accepted = |bindings: &OwnedBindings| !self.assign(&lines, bindings).contains(&None);
+        let first = greedy_bindings(&self.expected, &lines, self.strict);
+        let solved = match is_accepted(&first) {
             true => Ok(None),
-            false => solve(&self.expected, &lines, self.strict, accepted),
+            false => search_bindings(&self.expected, &lines, self.strict, is_accepted),
         };
         let is_undecided = solved.is_err();
-        let known = solved.ok().flatten().unwrap_or(first);
-        let missing = self.missing(&lines, &self.assign(&lines, &known), &known);
-        let mut wrong: Vec<String> = second::answer(self, &lines).into_iter().collect();
+        let bindings = solved.ok().flatten().unwrap_or(first);
+        let missing = self.missing_lines(&lines, &self.assign(&lines, &bindings), &bindings);
+        let mut errors: Vec<String> = second::find_duplicate_response(self, &lines)
+            .into_iter()
+            .collect();
         let mut is_complete = missing.is_empty();
         for counted in &self.counted {
             let found = (1..)
                 .zip(&lines)
-                .filter(|(_, line)| counted.line.fits(line, self.strict, &known));
-            let found: Vec<(usize, &Actual)> = found.collect();
+                .filter(|(_, line)| counted.line.matches(line, self.strict, &bindings));
+            let found: Vec<(usize, &ActualLine)> = found.collect();
             is_complete &= found.len() >= *counted.times.start();
-            wrong.extend(miscounted(counted, &found));
+            errors.extend(count_error(counted, &found));
         }
-        let (verdict, note) = match (wrong.is_empty(), missing.is_empty()) {
+        let (verdict, note) = match (errors.is_empty(), missing.is_empty()) {
             _ if is_undecided => (
                 Verdict::Unknown,
                 "too many lines match this transcript's variables to try every combination"
                     .to_owned(),
             ),
-            (true, true) => (Verdict::Valid, self.note(&missing, lines.len())),
-            _ => (Verdict::Invalid, self.note(&missing, lines.len())),
+            (true, true) => (Verdict::Valid, self.summarize(&missing, lines.len())),
+            _ => (Verdict::Invalid, self.summarize(&missing, lines.len())),
         };
         let notes: Vec<String> = [note]
             .into_iter()
-            .chain(wrong)
+            .chain(errors)
             .filter(|note| !note.is_empty())
             .collect();
         TranscriptResult {
@@ -104,51 +107,56 @@ impl Case {
         }
     }
 
-    /// For each expected line the written line that stands for it.
-    fn assign(&self, lines: &[Actual], known: &Known) -> Vec<Option<usize>> {
-        let wanted = self.expected.iter().map(|expected| Wanted {
-            keyed: self.any_order || expected.is_keyed() && !self.strict,
-            fits: (0..lines.len())
-                .filter(|line| expected.fits(&lines[*line], self.strict, known))
+    /// Returns, for each expected line, the index of the actual line assigned to it.
+    fn assign(&self, lines: &[ActualLine], bindings: &OwnedBindings) -> Vec<Option<usize>> {
+        let candidates = self.expected.iter().map(|expected| Candidates {
+            is_unordered: self.any_order || expected.is_response() && !self.strict,
+            lines: (0..lines.len())
+                .filter(|line| expected.matches(&lines[*line], self.strict, bindings))
                 .collect(),
         });
-        assign(&wanted.collect::<Vec<_>>(), lines.len())
+        assign_lines(&candidates.collect::<Vec<_>>(), lines.len())
     }
 
-    fn missing(
+    fn missing_lines(
         &self,
-        lines: &[Actual],
+        lines: &[ActualLine],
         assigned: &[Option<usize>],
-        known: &Known,
-    ) -> Vec<Mismatch> {
+        bindings: &OwnedBindings,
+    ) -> Vec<MissingLine> {
         let absent: Vec<usize> = (0..assigned.len())
             .filter(|i| assigned[*i].is_none())
             .collect();
-        let left: Vec<(usize, &Actual)> = lines
+        let unassigned: Vec<(usize, &ActualLine)> = lines
             .iter()
             .enumerate()
             .filter(|(line, actual)| {
                 !assigned.contains(&Some(*line)) && !actual.text.trim().is_empty()
             })
             .collect();
-        let wanted: Vec<&Expected> = absent.iter().map(|i| &self.expected[*i]).collect();
-        let near = nearest(&wanted, &left, self.strict);
+        let expected: Vec<&ExpectedLine> = absent.iter().map(|i| &self.expected[*i]).collect();
+        let near = find_nearest(&expected, &unassigned, self.strict);
         absent
             .iter()
             .zip(near)
-            .map(|(i, near)| self.mismatch(*i, near.map(|line| (line, &lines[line])), known))
+            .map(|(i, near)| self.missing_line(*i, near.map(|line| (line, &lines[line])), bindings))
             .collect()
     }
 
-    fn mismatch(&self, index: usize, near: Option<(usize, &Actual)>, known: &Known) -> Mismatch {
+    fn missing_line(
+        &self,
+        index: usize,
+        near: Option<(usize, &ActualLine)>,
+        bindings: &OwnedBindings,
+    ) -> MissingLine {
         let expected = &self.expected[index];
         let fields = near
-            .map(|(_, actual)| expected.compare(actual, self.strict, known))
+            .map(|(_, actual)| expected.compare(actual, self.strict, bindings))
             .unwrap_or_default();
-        Mismatch {
+        MissingLine {
             line: index + 1,
             expected: expected.text.clone(),
-            nearest: near.map(|(line, actual)| Nearest {
+            nearest: near.map(|(line, actual)| NearestLine {
                 line: line + 1,
                 text: actual.text.clone(),
             }),
@@ -157,7 +165,7 @@ impl Case {
         }
     }
 
-    fn note(&self, missing: &[Mismatch], lines: usize) -> String {
+    fn summarize(&self, missing: &[MissingLine], lines: usize) -> String {
         let count = self.expected.len();
         let Some(first) = missing.first() else {
             return self.weakness().unwrap_or_default();
@@ -165,31 +173,43 @@ impl Case {
         if lines == 0 {
             return "the program wrote nothing to stdout".to_owned();
         }
-        let which = format!("expected line {} of {count}", first.line);
-        // A wrong type says more than what follows from it.
-        let telling = first.differences.iter().find(|d| d.path.ends_with("type"));
-        let what = match (&first.nearest, telling.or(first.differences.first())) {
-            (None, _) => format!("{which} is missing"),
-            (Some(_), Some(difference)) => format!("{which}, {difference}"),
+        let label = format!("expected line {} of {count}", first.line);
+        // Prefer a wrong `type`, which usually causes the other differences.
+        let type_difference = first.differences.iter().find(|d| d.path.ends_with("type"));
+        let summary = match (
+            &first.nearest,
+            type_difference.or(first.differences.first()),
+        ) {
+            (None, _) => format!("{label} is missing"),
+            (Some(_), Some(difference)) => format!("{label}, {difference}"),
             (Some(near), None) => {
-                format!("{which} appeared out of order, at line {}", near.line)
+                format!("{label} appeared out of order, at line {}", near.line)
             }
         };
         match missing.len() {
-            1 => what,
-            more => format!("{what} ({} more missing)", more - 1),
+            1 => summary,
+            more => format!("{summary} ({} more missing)", more - 1),
         }
     }
 }
 
-/// What is wrong with the number of these lines, each with its number.
-fn miscounted(Counted { line, times }: &Counted, found: &[(usize, &Actual)]) -> Option<String> {
-    let wanted = match (*times.start(), *times.end()) {
+/// Returns an error message if the number of matching lines is out of range. `found` holds those
+/// lines with their 1-based numbers.
+fn count_error(
+    CountedLine { line, times }: &CountedLine,
+    found: &[(usize, &ActualLine)],
+) -> Option<String> {
+    let expected = match (*times.start(), *times.end()) {
         _ if times.contains(&found.len()) => return None,
         (_, 0) => {
             let (number, text) = (
                 found[0].0,
-                found[0].1.text.chars().take(QUOTED).collect::<String>(),
+                found[0]
+                    .1
+                    .text
+                    .chars()
+                    .take(MAX_QUOTED_CHARS)
+                    .collect::<String>(),
             );
             return Some(format!(
                 "line {number} of stdout, `{text}`, matches the forbidden pattern {}",
@@ -197,12 +217,12 @@ fn miscounted(Counted { line, times }: &Counted, found: &[(usize, &Actual)]) -> 
             ));
         }
         (1, 1) => "one line".to_owned(),
-        (least, usize::MAX) => format!("{least} or more lines"),
-        (least, most) if least == most => format!("{least} lines"),
-        (least, most) => format!("{least} to {most} lines"),
+        (min, usize::MAX) => format!("{min} or more lines"),
+        (min, max) if min == max => format!("{min} lines"),
+        (min, max) => format!("{min} to {max} lines"),
     };
     Some(format!(
-        "expected {wanted} matching {}, got {}",
+        "expected {expected} matching {}, got {}",
         line.text,
         found.len()
     ))
@@ -220,10 +240,10 @@ mod tests {
 "#;
 
     fn case(output: &str) -> Case {
-        Case::parse("", output).expect("a case")
+        Case::parse("", output).expect("the case is valid")
     }
 
-    fn good() -> Vec<String> {
+    fn correct_output() -> Vec<String> {
         let lines = OUTPUT.trim().lines();
         lines
             .map(|l| l.replace("msg_id\":", "msg_id\":9"))
@@ -231,18 +251,18 @@ mod tests {
     }
 
     #[test]
-    fn what_was_expected_is_enough() {
-        let result = case(OUTPUT).judge(&good());
+    fn expected_output_passes() {
+        let result = case(OUTPUT).check(&correct_output());
         assert_eq!(result.verdict, Verdict::Valid);
         assert_eq!((result.note.as_str(), result.matched), ("", 3));
         assert!(!result.weak);
     }
 
     #[test]
-    fn a_wrong_value_is_shown_beside_the_answer_to_that_request() {
-        let mut lines = good();
+    fn wrong_value_is_reported_with_nearest_line() {
+        let mut lines = correct_output();
         lines[2] = lines[2].replace(":5}", ":3}");
-        let result = case(OUTPUT).judge(&lines);
+        let result = case(OUTPUT).check(&lines);
         assert_eq!(result.verdict, Verdict::Invalid);
         assert_eq!(
             result.note,
@@ -252,10 +272,10 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_in_reply_to_is_found_by_the_type() {
-        let mut lines = good();
+    fn wrong_in_reply_to_is_matched_by_type() {
+        let mut lines = correct_output();
         lines[2] = lines[2].replace("in_reply_to\":3", "in_reply_to\":2");
-        let result = case(OUTPUT).judge(&lines);
+        let result = case(OUTPUT).check(&lines);
         assert_eq!(
             result.note,
             "expected line 3 of 3, body.in_reply_to: expected 3, got 2"
@@ -263,29 +283,35 @@ mod tests {
     }
 
     #[test]
-    fn nothing_and_too_little_are_said_plainly() {
-        let none = case(OUTPUT).judge::<&str>(&[]);
+    fn reports_empty_and_partial_output() {
+        let none = case(OUTPUT).check::<&str>(&[]);
         assert_eq!(none.note, "the program wrote nothing to stdout");
         assert_eq!(none.missing.len(), 3);
-        let little = case(OUTPUT).judge(&good()[..1]);
+        let partial = case(OUTPUT).check(&correct_output()[..1]);
         assert_eq!(
-            little.note,
+            partial.note,
             "expected line 2 of 3 is missing (1 more missing)"
         );
-        assert_eq!(little.missing[0].nearest, None);
+        assert_eq!(partial.missing[0].nearest, None);
     }
 
     #[test]
-    fn a_case_that_expects_only_init_ok_says_so() {
-        let weak = case(OUTPUT.trim().lines().next().expect("a line"));
-        let result = weak.judge(&good());
+    fn init_only_case_is_weak() {
+        let weak = case(
+            OUTPUT
+                .trim()
+                .lines()
+                .next()
+                .expect("the output is not empty"),
+        );
+        let result = weak.check(&correct_output());
         assert_eq!(result.verdict, Verdict::Valid);
         assert!(result.weak);
         assert_eq!(result.note, "weakly checked: expects only init_ok");
     }
 
     #[test]
-    fn text_patterns_and_bare_bodies() {
+    fn matches_text_regexes_and_bare_bodies() {
         let case = case("ready\n/^took [0-9]+ ms$/\n{\"type\":\"echo_ok\",\"in_reply_to\":1}");
         let lines = [
             "ready  ",
@@ -293,28 +319,32 @@ mod tests {
             "took 31 ms",
             r#"{"type":"echo_ok","in_reply_to":1.0,"msg_id":4}"#,
         ];
-        assert_eq!(case.judge(&lines).verdict, Verdict::Valid);
+        assert_eq!(case.check(&lines).verdict, Verdict::Valid);
         let mut swapped = lines;
         swapped.swap(0, 2);
-        assert_eq!(case.judge(&swapped).matched, 2, "text has an order");
+        assert_eq!(
+            case.check(&swapped).matched,
+            2,
+            "text lines must be in order"
+        );
         assert!(Case::parse("", "/(/").is_err());
     }
 
     #[test]
-    fn strict_means_msg_ids_and_order() {
+    fn strict_mode_checks_msg_ids_and_order() {
         let exact: Vec<&str> = OUTPUT.trim().lines().collect();
         let strict = Case {
             strict: true,
             ..case(OUTPUT)
         };
-        assert_eq!(strict.judge(&exact).verdict, Verdict::Valid);
-        let result = strict.judge(&good());
+        assert_eq!(strict.check(&exact).verdict, Verdict::Valid);
+        let result = strict.check(&correct_output());
         assert_eq!(
             result.missing[0].differences[0].to_string(),
             "body.msg_id: expected 0, got 90"
         );
         let swapped = [exact[1], exact[0], exact[2]];
-        let result = strict.judge(&swapped);
+        let result = strict.check(&swapped);
         assert!(
             result.note.contains("appeared out of order"),
             "{}",
@@ -323,8 +353,8 @@ mod tests {
         assert_eq!(result.matched, 2);
     }
 
-    /// Expected replies to c0..c2 for requests 0..4 with values 0..2; written lines contain them
-    /// in several spellings.
+    /// Generates responses as `(client, request, value)` triples from small ranges, so that some
+    /// collide.
     fn replies() -> impl Strategy<Value = Vec<(u8, u8, u8)>> {
         prop::collection::vec((0..3_u8, 0..4_u8, 0..2_u8), 1..8)
     }
@@ -337,7 +367,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn order_and_further_lines_do_not_matter_but_each_line_does(
+        fn ignores_order_and_extra_lines_but_not_missing_ones(
             wanted in replies(), more in replies(), order in any::<prop::sample::Index>()
         ) {
             let expected: Vec<String> = wanted.iter().map(|r| line(*r, "")).collect();
@@ -347,17 +377,17 @@ mod tests {
             let turn = order.index(lines.len());
             lines.rotate_left(turn);
             lines.reverse();
-            prop_assert_eq!(case.judge(&lines).verdict, Verdict::Valid);
+            prop_assert_eq!(case.check(&lines).verdict, Verdict::Valid);
 
             let dropped = lines[1..].to_vec();
-            let result = case.judge(&dropped);
+            let result = case.check(&dropped);
             prop_assert_eq!(result.verdict, Verdict::Invalid);
             prop_assert_eq!(result.missing.len(), 1);
 
             lines.extend(more.iter().map(|r| line(*r, "")));
             lines.push("not json".to_owned());
             lines.rotate_right(turn);
-            prop_assert_eq!(case.judge(&lines).verdict, Verdict::Valid);
+            prop_assert_eq!(case.check(&lines).verdict, Verdict::Valid);
         }
     }
 }

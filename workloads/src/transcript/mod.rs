@@ -1,8 +1,8 @@
-//! Lines in, lines expected out: the sample cases of a task.
+//! Transcript tests: fixed input lines and the output lines that a program must produce.
 //!
-//! A [`Case`] is what stands in a suite; [`Case::judge`] compares what a program wrote with what
-//! was expected and says, for everything that is missing, which line came nearest and in which
-//! fields it differs. Nothing here runs a program.
+//! A suite defines each test as a [`Case`]. [`Case::check`] compares a program's output with the
+//! expected lines. For each missing line, it reports the closest actual line and the fields that
+//! differ. This module does not run programs.
 
 mod assign;
 mod difference;
@@ -24,49 +24,49 @@ use std::path::PathBuf;
 use serde_json::Value;
 
 pub use difference::Difference;
-use expected::Actual;
-pub use expected::{BadExpected, Expected};
-pub use judge::{Mismatch, Nearest, TranscriptResult};
-pub(crate) use read::WrittenCase;
-pub use show::side_by_side;
-pub use variables::Notation;
+use expected::ActualLine;
+pub use expected::{ExpectedLine, ExpectedLineError};
+pub use judge::{MissingLine, NearestLine, TranscriptResult};
+pub(crate) use read::RawCase;
+pub use show::render_side_by_side;
+pub use variables::VariableScope;
 
-/// How long a program has when a case does not say, in milliseconds.
+/// The default timeout of a case, in milliseconds.
 pub const DEFAULT_TIMEOUT_MS: u64 = 5000;
 
-/// One case: what goes in, and what must come out.
+/// A transcript test case: the input lines and the expected output.
 #[derive(Debug, Clone, Default)]
 pub struct Case {
-    /// The lines for the program's stdin, as they stand.
+    /// The lines to write to the program's stdin, before variables are substituted.
     pub input: Vec<String>,
-    /// The lines that must be on its stdout.
-    pub expected: Vec<Expected>,
-    /// Whether `msg_id` in replies and the order of lines count as well.
+    /// The lines that must appear on its stdout.
+    pub expected: Vec<ExpectedLine>,
+    /// Whether the `msg_id` of responses and the order of lines must match too.
     pub strict: bool,
-    /// How long the program has, from its start, in milliseconds.
+    /// The timeout in milliseconds, measured from the start of the program.
     pub timeout_ms: u64,
-    /// Lines that must come a number of times, or never.
-    pub counted: Vec<Counted>,
-    /// Whether lines that answer no request may come in any order, too.
+    /// Lines that must appear a given number of times, which may be zero.
+    pub counted: Vec<CountedLine>,
+    /// Whether lines that are not responses may also appear in any order.
     pub any_order: bool,
-    /// The pause after each line of input and its answer, in milliseconds.
+    /// The pause after each input line and its response, in milliseconds.
     pub pause_ms: u64,
-    /// The names of its processes, which hear each other; empty for a single one.
+    /// The names of the nodes, which can exchange messages. Empty if the case has a single process.
     pub nodes: Vec<String>,
-    /// By node: another program than the one that is graded.
+    /// The programs to run instead of the graded one, keyed by node name.
     pub peers: BTreeMap<String, PathBuf>,
-    /// Which of its texts are variables.
-    pub notation: Notation,
+    /// Determines which strings in the case are variables and which are literals.
+    pub notation: VariableScope,
 }
 
-/// A line with the number of times that it may come.
+/// An expected line with the allowed range for its number of occurrences.
 #[derive(Debug, Clone)]
-pub struct Counted {
-    line: Expected,
+pub struct CountedLine {
+    line: ExpectedLine,
     times: RangeInclusive<usize>,
 }
 
-fn lines_of(text: &str) -> Vec<String> {
+fn non_blank_lines(text: &str) -> Vec<String> {
     text.lines()
         .filter(|line| !line.trim().is_empty())
         .map(str::to_owned)
@@ -74,15 +74,19 @@ fn lines_of(text: &str) -> Vec<String> {
 }
 
 impl Case {
-    /// Reads a case from the texts of a suite. Empty lines mean nothing.
+    /// Parses a case from the `input` and `output` strings of a suite item. Blank lines are
+    /// ignored.
     ///
     /// # Errors
-    /// The first expected line with a mistake in its regular expression or its variables.
-    pub fn parse(input: &str, output: &str) -> Result<Self, BadExpected> {
-        let (input, output) = (lines_of(input), lines_of(output));
-        let (notation, mut bound) = (Notation::of(&input, &output), BTreeSet::new());
+    ///
+    /// Returns the first expected line that has an invalid regular expression or misuses a
+    /// variable.
+    pub fn parse(input: &str, output: &str) -> Result<Self, ExpectedLineError> {
+        let (input, output) = (non_blank_lines(input), non_blank_lines(output));
+        let (notation, mut bound) = (VariableScope::infer(&input, &output), BTreeSet::new());
         let expected = output.iter().map(|line| {
-            Expected::parse(line, &|part| notation.is_literal(part))?.check(&input, &mut bound)
+            ExpectedLine::parse(line, &|part| notation.is_literal(part))?
+                .validate(&input, &mut bound)
         });
         Ok(Self {
             expected: expected.collect::<Result<_, _>>()?,
@@ -93,50 +97,58 @@ impl Case {
         })
     }
 
-    /// Reads a line that is counted. It knows the variables of all expected lines.
-    fn counted_line(&self, line: &str) -> Result<Expected, BadExpected> {
+    /// Parses a counted line, which may use the variables of all expected lines.
+    fn parse_counted_line(&self, line: &str) -> Result<ExpectedLine, ExpectedLineError> {
         let mut output: Vec<String> = self.expected.iter().map(|one| one.text.clone()).collect();
         output.push(line.to_owned());
-        let notation = Notation::of(&self.input, &output);
-        let read = Expected::parse(line, &|part| notation.is_literal(part))?;
-        if read.text.starts_with('{') && read.json().is_none() {
+        let notation = VariableScope::infer(&self.input, &output);
+        let parsed = ExpectedLine::parse(line, &|part| notation.is_literal(part))?;
+        if parsed.text.starts_with('{') && parsed.json().is_none() {
             let reason = "is not valid JSON, so it can never match a message".to_owned();
-            return Err(BadExpected {
-                line: read.text,
+            return Err(ExpectedLineError {
+                line: parsed.text,
                 reason,
             });
         }
-        read.check(
+        parsed.validate(
             &self.input,
-            &mut self.expected.iter().flat_map(Expected::variables).collect(),
+            &mut self
+                .expected
+                .iter()
+                .flat_map(ExpectedLine::variables)
+                .collect(),
         )
     }
 
-    /// A line of the input with its variables filled in; none until the output has told them.
+    /// Returns the input line at `index` with its variables substituted. Returns `None` if `index`
+    /// is out of range or `output` has not bound all of the variables yet.
     #[must_use]
     pub fn input_line<S: AsRef<str>>(&self, index: usize, output: &[S]) -> Option<String> {
         let line = self.input.get(index)?;
         let Some(template) = self.notation.template(line) else {
             return Some(line.clone());
         };
-        let lines: Vec<Actual> = output
+        let lines: Vec<ActualLine> = output
             .iter()
-            .map(|line| Actual::new(line.as_ref()))
+            .map(|line| ActualLine::new(line.as_ref()))
             .collect();
-        let known = variables::first_values(&self.expected, &lines, self.strict);
-        let is_told = template.variables().iter().all(|name| known.has(name));
-        is_told.then(|| template.fill(&known).to_string())
+        let bindings = variables::greedy_bindings(&self.expected, &lines, self.strict);
+        let is_bound = template
+            .variables()
+            .iter()
+            .all(|name| bindings.contains(name));
+        is_bound.then(|| template.fill(&bindings).to_string())
     }
 
-    /// The number of the node that a line is for.
+    /// Returns the index of the node that the `dest` of `line` names.
     #[must_use]
-    pub fn receiver(&self, line: &str) -> Option<usize> {
+    pub fn receiver_index(&self, line: &str) -> Option<usize> {
         self.nodes.first()?;
         let message: Value = serde_json::from_str(line).ok()?;
         self.nodes.iter().position(|node| message["dest"] == **node)
     }
 
-    /// Whether a line of the input has this `src`.
+    /// Returns whether any input line has this `src`.
     #[must_use]
     pub fn has_input_from(&self, src: &str) -> bool {
         let is_from = |line: &String| {
@@ -145,10 +157,10 @@ impl Case {
         self.input.iter().any(is_from)
     }
 
-    /// How long the case may take with its pauses, in milliseconds.
+    /// Returns the total time limit of the case in milliseconds, including its pauses.
     #[must_use]
-    pub fn limit_ms(&self) -> u64 {
-        // The input is paced within half of the time.
+    pub fn time_limit_ms(&self) -> u64 {
+        // The input must be sent within half of the time limit, so the pauses count twice.
         self.timeout_ms + 2 * self.pause_ms * self.input.len() as u64
     }
 }

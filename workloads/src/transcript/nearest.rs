@@ -1,25 +1,25 @@
-//! Which line was probably meant where an expected line did not come.
+//! Finds the output line that was most likely meant to be a missing expected line.
 
-use protocol::number::same;
+use protocol::number::json_eq;
 use serde_json::Value;
 
 use super::difference::differences;
-use super::expected::{Actual, Expected, Form, body_of, reply_key};
-use crate::pattern::Known;
+use super::expected::{ActualLine, ExpectedLine, LineMatcher, message_body, response_key};
+use crate::pattern::OwnedBindings;
 
-/// Maximum number of lines that are compared: a program that writes more has another problem.
-const MOST_LINES: usize = 500;
+/// Maximum number of output lines that are considered, which bounds the cost of the search.
+const MAX_LINES: usize = 500;
 
-/// For each missing line the line that came nearest among those that stand for nothing else. No
-/// line is named twice.
-pub(super) fn nearest(
-    missing: &[&Expected],
-    left: &[(usize, &Actual)],
+/// Returns, for each missing line, the index of the most similar unassigned line. Pairs are chosen
+/// greedily by distance, and no line is used twice.
+pub(super) fn find_nearest(
+    missing: &[&ExpectedLine],
+    unassigned: &[(usize, &ActualLine)],
     strict: bool,
 ) -> Vec<Option<usize>> {
     let mut pairs = Vec::new();
     for (i, expected) in missing.iter().enumerate() {
-        for (line, actual) in left.iter().take(MOST_LINES) {
+        for (line, actual) in unassigned.iter().take(MAX_LINES) {
             if let Some(distance) = distance(expected, actual, strict) {
                 pairs.push((distance, i, *line));
             }
@@ -35,32 +35,38 @@ pub(super) fn nearest(
     found
 }
 
-/// How far a line is from what was expected: answers another request, has another type, differs
-/// in so many fields. Nothing for a line that is certainly something else.
-fn distance(expected: &Expected, actual: &Actual, strict: bool) -> Option<(bool, bool, usize)> {
-    match (&expected.form, &actual.json) {
-        (Form::Json(wanted, _), Some(json)) => {
+/// Returns a sort key for how much the lines differ: whether they respond to different requests,
+/// whether their types differ, and the number of differing fields (the scaled edit distance, for
+/// text). Returns `None` if two messages differ in both request and type.
+fn distance(
+    expected: &ExpectedLine,
+    actual: &ActualLine,
+    strict: bool,
+) -> Option<(bool, bool, usize)> {
+    match (&expected.matcher, &actual.json) {
+        (LineMatcher::Json(expected_json, _), Some(json)) => {
             let differences =
-                differences(&expected.compare(actual, strict, &Known::default())).len();
-            let kind = |value| body_of(value).get("type").and_then(Value::as_str);
-            let other_type = kind(wanted) != kind(json);
-            let other_request = match (reply_key(wanted), reply_key(json)) {
-                (Some(a), Some(b)) => !same(a.0, b.0) || !same(a.1, b.1),
+                differences(&expected.compare(actual, strict, &OwnedBindings::default())).len();
+            let kind = |value| message_body(value).get("type").and_then(Value::as_str);
+            let other_type = kind(expected_json) != kind(json);
+            let other_request = match (response_key(expected_json), response_key(json)) {
+                (Some(a), Some(b)) => !json_eq(a.0, b.0) || !json_eq(a.1, b.1),
                 _ => false,
             };
             (!other_request || !other_type).then_some((other_request, other_type, differences))
         }
-        (Form::Json(..), None) => Some((true, true, usize::MAX)),
-        (Form::Text | Form::Pattern(_), json) => {
-            let alike = strsim::normalized_levenshtein(&expected.text, &clipped(&actual.text));
-            // Between 0 and 1000, so the conversion is exact.
-            let unlike = ((1.0 - alike) * 1000.0) as usize;
-            Some((json.is_some(), json.is_some(), unlike))
+        (LineMatcher::Json(..), None) => Some((true, true, usize::MAX)),
+        (LineMatcher::Text | LineMatcher::Regex(_), json) => {
+            let similarity =
+                strsim::normalized_levenshtein(&expected.text, &truncate(&actual.text));
+            // The value is between 0 and 1000, so the cast cannot overflow.
+            let dissimilarity = ((1.0 - similarity) * 1000.0) as usize;
+            Some((json.is_some(), json.is_some(), dissimilarity))
         }
     }
 }
 
-/// The beginning of a line: comparing texts takes the product of their lengths.
-fn clipped(text: &str) -> String {
+/// Truncates a line, because edit distance takes time proportional to the product of the lengths.
+fn truncate(text: &str) -> String {
     text.chars().take(200).collect()
 }

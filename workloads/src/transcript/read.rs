@@ -1,4 +1,4 @@
-//! A case as it is written in a suite.
+//! Deserialization and validation of a transcript item in a suite file.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -7,18 +7,18 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Case, Counted, DEFAULT_TIMEOUT_MS, lines_of};
-use crate::options::{LONGEST_MS, unknown};
-use crate::pattern::text_of;
-use crate::toml_file::At;
+use super::{Case, CountedLine, DEFAULT_TIMEOUT_MS, non_blank_lines};
+use crate::options::{MAX_DURATION_MS, unknown_name_message};
+use crate::pattern::to_plain_string;
+use crate::toml_file::TableCursor;
 
-/// The pause between lines of input where programs hear each other.
-const SETTLE_MS: u64 = 200;
-/// Maximum number of programs.
+/// The default pause between input lines in a case with several nodes.
+const DEFAULT_CLUSTER_PAUSE_MS: u64 = 200;
+/// Maximum number of nodes in a case.
 const MAX_NODES: usize = 25;
 
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct WrittenCase {
+pub(crate) struct RawCase {
     /// The lines to send to the program's stdin.
     input: String,
     /// The lines expected on stdout: JSON with variables, plain text, or a /regular expression/.
@@ -28,7 +28,7 @@ pub(crate) struct WrittenCase {
     never: String,
     /// Lines that must appear a given number of times.
     #[serde(default)]
-    count: Vec<WrittenCount>,
+    count: Vec<RawCount>,
     /// Whether to also check the order of lines and the `msg_id` of responses.
     #[serde(default)]
     strict: bool,
@@ -46,46 +46,51 @@ pub(crate) struct WrittenCase {
     #[schemars(range(min = 0, max = 10_000))]
     pause_ms: Option<u64>,
     /// The timeout in milliseconds, excluding pauses.
-    #[schemars(range(min = 1, max = LONGEST_MS), extend("default" = DEFAULT_TIMEOUT_MS))]
+    #[schemars(range(min = 1, max = MAX_DURATION_MS), extend("default" = DEFAULT_TIMEOUT_MS))]
     timeout_ms: Option<u64>,
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct WrittenCount {
+struct RawCount {
     /// The line to count, in the same format as `output`.
     line: Value,
     /// The expected count: a number, a range such as "2..4", or "2.." for at least two.
     times: Value,
 }
 
-impl WrittenCase {
-    pub(crate) fn read(self, at: &mut At<'_, '_>) -> Case {
-        let read = Case::parse(&self.input, &self.output);
-        let read = read.map_err(|bad| at.error_in("output", &bad.line, bad.to_string()));
-        let mut case = read.unwrap_or_default();
-        let never = lines_of(&self.never)
+impl RawCase {
+    /// Validates the item and converts it to a case. Reports errors through `at`.
+    pub(crate) fn resolve(self, at: &mut TableCursor<'_, '_>) -> Case {
+        let parsed = Case::parse(&self.input, &self.output);
+        let parsed =
+            parsed.map_err(|error| at.error_at_substring("output", &error.line, error.to_string()));
+        let mut case = parsed.unwrap_or_default();
+        let never = non_blank_lines(&self.never)
             .into_iter()
             .map(|line| ("never", line, "0".to_owned()));
-        let counts = self
-            .count
-            .iter()
-            .map(|one| ("count", text_of(&one.line), text_of(&one.times)));
+        let counts = self.count.iter().map(|one| {
+            (
+                "count",
+                to_plain_string(&one.line),
+                to_plain_string(&one.times),
+            )
+        });
         for (key, line, times) in never.chain(counts) {
-            let (least, most) = times.split_once("..").unwrap_or((&times, &times));
-            let most = if most.is_empty() {
+            let (min, max) = times.split_once("..").unwrap_or((&times, &times));
+            let max = if max.is_empty() {
                 Ok(usize::MAX)
             } else {
-                most.parse()
+                max.parse()
             };
-            match (case.counted_line(&line), least.parse(), most) {
-                (Err(bad), ..) => at.error_in(key, &line, bad.to_string()),
-                (Ok(line), Ok(least), Ok(most)) if least <= most => {
-                    case.counted.push(Counted {
+            match (case.parse_counted_line(&line), min.parse(), max) {
+                (Err(error), ..) => at.error_at_substring(key, &line, error.to_string()),
+                (Ok(line), Ok(min), Ok(max)) if min <= max => {
+                    case.counted.push(CountedLine {
                         line,
-                        times: least..=most,
+                        times: min..=max,
                     });
                 }
-                _ => at.error_in(
+                _ => at.error_at_substring(
                     key,
                     "times",
                     "`times`: expected a number, \"2..4\", or \"2..\"",
@@ -98,25 +103,27 @@ impl WrittenCase {
             any_order: self.any_order.unwrap_or(is_cluster),
             nodes: self.nodes,
             peers: self.peers,
-            pause_ms: self
-                .pause_ms
-                .unwrap_or(if is_cluster { SETTLE_MS } else { 0 }),
+            pause_ms: self.pause_ms.unwrap_or(if is_cluster {
+                DEFAULT_CLUSTER_PAUSE_MS
+            } else {
+                0
+            }),
             timeout_ms: self.timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS),
             ..case
         };
-        check_nodes(at, &case);
+        validate_nodes(at, &case);
         case
     }
 }
 
-fn check_nodes(at: &mut At<'_, '_>, case: &Case) {
+fn validate_nodes(at: &mut TableCursor<'_, '_>, case: &Case) {
     let names = || case.nodes.iter().map(String::as_str);
-    for (number, name) in names().enumerate() {
+    for (index, name) in names().enumerate() {
         let is_name = !name.is_empty()
             && name
                 .chars()
                 .all(|c| c.is_alphanumeric() || "-_".contains(c));
-        if !is_name || number == MAX_NODES || names().take(number).any(|other| other == name) {
+        if !is_name || index == MAX_NODES || names().take(index).any(|other| other == name) {
             at.error(
                 "nodes",
                 format!(
@@ -127,7 +134,7 @@ fn check_nodes(at: &mut At<'_, '_>, case: &Case) {
         } else if !case
             .input
             .iter()
-            .any(|line| case.receiver(line) == Some(number))
+            .any(|line| case.receiver_index(line) == Some(index))
         {
             at.error(
                 "nodes",
@@ -136,11 +143,14 @@ fn check_nodes(at: &mut At<'_, '_>, case: &Case) {
         }
     }
     for peer in case.peers.keys().filter(|peer| !case.nodes.contains(peer)) {
-        at.error("peers", unknown("node", peer, names()));
+        at.error("peers", unknown_name_message("node", peer, names()));
     }
-    let lost = case.input.iter().find(|line| case.receiver(line).is_none());
-    if let Some(line) = lost.filter(|_| !case.nodes.is_empty()) {
-        at.error_in(
+    let unroutable = case
+        .input
+        .iter()
+        .find(|line| case.receiver_index(line).is_none());
+    if let Some(line) = unroutable.filter(|_| !case.nodes.is_empty()) {
+        at.error_at_substring(
             "input",
             line,
             "this line needs a `dest` that is listed in `nodes`",

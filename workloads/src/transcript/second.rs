@@ -1,60 +1,69 @@
-//! Requests that were answered more than once.
+//! Detects duplicate responses to a request.
 
 use std::collections::BTreeMap;
 
-use checker::canonical;
+use checker::canonical_json;
 use serde_json::Value;
 
 use super::Case;
-use super::expected::{Actual, body_of};
-use crate::pattern::Known;
+use super::expected::{ActualLine, message_body};
+use crate::pattern::OwnedBindings;
 
-/// So much of an answer is quoted.
-const QUOTED: usize = 80;
+/// Maximum number of characters of a response that a message quotes.
+const MAX_QUOTED_CHARS: usize = 80;
 
-/// Source or destination of a message, if it has one, and its number or that of its request.
-type Key = (Option<String>, String);
+/// Identifies a request by its sender, if known, and its `msg_id`, both as canonical JSON.
+type RequestKey = (Option<String>, String);
 
-/// A sentence about the first second answer to a request. A client takes the first answer, so a
-/// program that tries several has none.
-pub(super) fn answer(case: &Case, lines: &[Actual]) -> Option<String> {
-    let mut answers: BTreeMap<Key, Vec<usize>> = BTreeMap::new();
+/// Returns an error message for the first duplicate response. A client uses only the first
+/// response, so a program must not pass by sending several guesses.
+pub(super) fn find_duplicate_response(case: &Case, lines: &[ActualLine]) -> Option<String> {
+    let mut responses: BTreeMap<RequestKey, Vec<usize>> = BTreeMap::new();
     for (line, actual) in lines.iter().enumerate() {
-        // A case that counts the answers to a request says itself how many there are.
+        // A case that counts the responses to a request sets their allowed number itself.
         let mut counted = case.counted.iter().map(|one| &one.line);
         let is_counted = counted.any(|one| {
-            one.json().and_then(answered).is_some() && one.fits(actual, false, &Known::default())
+            one.json().and_then(in_reply_to_key).is_some()
+                && one.matches(actual, false, &OwnedBindings::default())
         });
         if let Some(key) = actual
             .json
             .as_ref()
-            .and_then(answered)
+            .and_then(in_reply_to_key)
             .filter(|_| !is_counted)
         {
-            answers.entry(key).or_default().push(line);
+            responses.entry(key).or_default().push(line);
         }
     }
     let requests = case.input.iter().filter_map(|line| {
         let value: Value = serde_json::from_str(line).ok()?;
-        key(&value, "src", "msg_id")
+        request_key(&value, "src", "msg_id")
     });
-    let requests: Vec<Key> = requests.collect();
+    let requests: Vec<RequestKey> = requests.collect();
     let expected = case
         .expected
         .iter()
-        .filter_map(|line| answered(line.json()?));
-    let expected: Vec<Key> = expected.collect();
-    let count = |keys: &[Key], answer: &Key| keys.iter().filter(|key| is_same(key, answer)).count();
-    let second = |(key, lines): (&Key, &Vec<usize>)| {
-        let asked = count(&requests, key);
-        let due = asked.max(count(&expected, key));
-        Some(*lines.get(due).filter(|_| asked > 0)?)
+        .filter_map(|line| in_reply_to_key(line.json()?));
+    let expected: Vec<RequestKey> = expected.collect();
+    let count = |keys: &[RequestKey], response: &RequestKey| {
+        keys.iter()
+            .filter(|key| is_same_request(key, response))
+            .count()
     };
-    // The first line that is too much.
-    let line = answers.iter().filter_map(second).min()?;
+    let first_excess = |(key, lines): (&RequestKey, &Vec<usize>)| {
+        let request_count = count(&requests, key);
+        let allowed = request_count.max(count(&expected, key));
+        Some(*lines.get(allowed).filter(|_| request_count > 0)?)
+    };
+    // The earliest line that exceeds the allowed number of responses.
+    let line = responses.iter().filter_map(first_excess).min()?;
     let message = lines[line].json.as_ref()?;
-    let (_, number) = answered(message)?;
-    let text: String = body_of(message).to_string().chars().take(QUOTED).collect();
+    let (_, number) = in_reply_to_key(message)?;
+    let text: String = message_body(message)
+        .to_string()
+        .chars()
+        .take(MAX_QUOTED_CHARS)
+        .collect();
     Some(format!(
         "duplicate response to request {number} at line {} of stdout, `{text}`: expected exactly \
          one response per request",
@@ -62,17 +71,22 @@ pub(super) fn answer(case: &Case, lines: &[Actual]) -> Option<String> {
     ))
 }
 
-fn answered(message: &Value) -> Option<Key> {
-    key(message, "dest", "in_reply_to")
+fn in_reply_to_key(message: &Value) -> Option<RequestKey> {
+    request_key(message, "dest", "in_reply_to")
 }
 
-fn key(message: &Value, party: &str, number: &str) -> Option<Key> {
-    let number = body_of(message).get(number).filter(|n| !n.is_null())?;
-    Some((message.get(party).map(canonical), canonical(number)))
+fn request_key(message: &Value, client_field: &str, id_field: &str) -> Option<RequestKey> {
+    let id = message_body(message)
+        .get(id_field)
+        .filter(|n| !n.is_null())?;
+    Some((
+        message.get(client_field).map(canonical_json),
+        canonical_json(id),
+    ))
 }
 
-/// A bare body has any source and any destination.
-fn is_same(a: &Key, b: &Key) -> bool {
+/// Compares two keys. A body without an envelope has no sender, and matches any.
+fn is_same_request(a: &RequestKey, b: &RequestKey) -> bool {
     a.1 == b.1 && (a.0 == b.0 || a.0.is_none() || b.0.is_none())
 }
 
@@ -80,35 +94,35 @@ fn is_same(a: &Key, b: &Key) -> bool {
 mod tests {
     use super::*;
 
-    fn second(output: &str) -> Option<String> {
+    fn find_duplicate(output: &str) -> Option<String> {
         let input = r#"{"src":"c1","body":{"type":"add","msg_id":2}}
 {"src":"c2","body":{"type":"add","msg_id":2}}
 {"type":"read","msg_id":3}"#;
-        let case = Case::parse(input, "").expect("a case");
-        let lines: Vec<Actual> = output.lines().map(Actual::new).collect();
-        answer(&case, &lines)
+        let case = Case::parse(input, "").expect("the case is valid");
+        let lines: Vec<ActualLine> = output.lines().map(ActualLine::new).collect();
+        find_duplicate_response(&case, &lines)
     }
 
     #[test]
-    fn the_first_answer_that_is_too_much_is_quoted() {
+    fn reports_first_duplicate_response() {
         let good = r#"{"dest":"c1","body":{"in_reply_to":2}}
 {"dest":"c2","body":{"in_reply_to":2}}
 {"dest":"c1","body":{"type":"gossip","msg_id":2}}
 {"dest":"c9","body":{"in_reply_to":7}}
 {"dest":"c9","body":{"in_reply_to":7}}
 {"dest":"c3","body":{"in_reply_to":3,"value":4}}"#;
-        assert_eq!(second(good), None);
-        let told = second(&format!(
+        assert_eq!(find_duplicate(good), None);
+        let message = find_duplicate(&format!(
             "{good}\n{}",
             r#"{"dest":"c3","body":{"in_reply_to":3.0}}"#
         ));
         assert_eq!(
-            told.as_deref(),
+            message.as_deref(),
             Some(
                 "duplicate response to request 3 at line 7 of stdout, `{\"in_reply_to\":3.0}`: \
                  expected exactly one response per request"
             )
         );
-        assert!(second("{\"in_reply_to\":3}\n{\"in_reply_to\":3}").is_some());
+        assert!(find_duplicate("{\"in_reply_to\":3}\n{\"in_reply_to\":3}").is_some());
     }
 }

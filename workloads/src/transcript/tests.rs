@@ -1,4 +1,4 @@
-//! Assertions in cases.
+//! Tests for variables, conditions and line counts in transcript cases.
 
 use checker::Verdict;
 
@@ -7,17 +7,17 @@ use crate::toml_file::TomlFile;
 
 fn case(input: &str, output: &str, more: &str) -> Result<Case, String> {
     let text = format!("input = '''{input}'''\noutput = '''{output}'''\n{more}");
-    let read = TomlFile::read(&text, |file, written: WrittenCase| {
-        written.read(&mut file.at(""))
+    let parsed = TomlFile::parse(&text, |file, raw: RawCase| {
+        raw.resolve(&mut file.cursor(""))
     });
-    read.map_err(|errors| errors.to_string())
+    parsed.map_err(|errors| errors.to_string())
 }
 
 #[test]
-fn a_value_is_remembered_compared_and_sent() {
+fn variable_is_captured_compared_and_substituted() {
     let input = "{\"msg_id\":1}\n{\"msg_id\":2,\"path\":\"/{id}\",\"v\":\"{id}\"}";
     let output = "{\"in_reply_to\":1,\"v\":\"{id}\"}\n{\"in_reply_to\":2,\"v\":\"{_: > id}\"}";
-    let case = case(input, output, "").expect("a case");
+    let case = case(input, output, "").expect("the case is valid");
     let first = r#"{"in_reply_to":1,"v":7}"#;
     assert_eq!(case.input_line::<&str>(1, &[]), None);
     assert_eq!(
@@ -25,46 +25,47 @@ fn a_value_is_remembered_compared_and_sent() {
         Some(r#"{"msg_id":2,"path":"/7","v":7}"#)
     );
     assert_eq!(
-        case.judge(&[first, r#"{"in_reply_to":2,"v":8}"#]).verdict,
+        case.check(&[first, r#"{"in_reply_to":2,"v":8}"#]).verdict,
         Verdict::Valid
     );
     assert_eq!(
-        case.judge(&[first, r#"{"in_reply_to":2,"v":7}"#]).note,
+        case.check(&[first, r#"{"in_reply_to":2,"v":7}"#]).note,
         "expected line 2 of 2, v: expected {_: > id} (id is 7), got 7"
     );
 }
 
 #[test]
-fn braces_that_are_data_stay_data() {
+fn echoed_braces_are_literal() {
     for text in ["{id}", "{_}", "{...}", "hello {name}", "{n: > 3}"] {
         let line = |number: &str, text: &str| format!(r#"{{"{number}":1,"echo":["{text}"]}}"#);
-        let case = case(&line("msg_id", text), &line("in_reply_to", text), "").expect("a case");
+        let case =
+            case(&line("msg_id", text), &line("in_reply_to", text), "").expect("the case is valid");
         assert_eq!(case.input_line::<&str>(0, &[]), Some(line("msg_id", text)));
         assert_eq!(
-            case.judge(&[line("in_reply_to", text)]).verdict,
+            case.check(&[line("in_reply_to", text)]).verdict,
             Verdict::Valid
         );
         assert_eq!(
-            case.judge(&[line("in_reply_to", "hello you")]).verdict,
+            case.check(&[line("in_reply_to", "hello you")]).verdict,
             Verdict::Invalid
         );
     }
 }
 
 #[test]
-fn the_first_line_that_fits_need_not_give_the_value() {
-    let case = case("", "{\"a\":\"{x}\"}\n{\"b\":\"{x}\"}", "").expect("a case");
-    let verdict = |last| case.judge(&[r#"{"a":1}"#, r#"{"a":2}"#, last]).verdict;
+fn variable_binding_backtracks() {
+    let case = case("", "{\"a\":\"{x}\"}\n{\"b\":\"{x}\"}", "").expect("the case is valid");
+    let verdict = |last| case.check(&[r#"{"a":1}"#, r#"{"a":2}"#, last]).verdict;
     assert_eq!(verdict(r#"{"b":2}"#), Verdict::Valid);
     assert_eq!(verdict(r#"{"b":3}"#), Verdict::Invalid);
 }
 
 #[test]
-fn lines_are_counted_and_forbidden() {
+fn checks_counted_and_forbidden_lines() {
     let more = "never = '{\"n\":\"{x: > 5}\"}'\ncount = [{ line = { n = 1 }, times = '2..3' }]";
-    let case = case("", "", more).expect("a case");
+    let case = case("", "", more).expect("the case is valid");
     let note = |all: &[u8]| {
-        case.judge(
+        case.check(
             &all.iter()
                 .map(|n| format!("{{\"n\":{n}}}"))
                 .collect::<Vec<_>>(),
@@ -87,15 +88,16 @@ fn lines_are_counted_and_forbidden() {
 }
 
 #[test]
-fn a_weak_case_says_what_it_cannot_catch() {
-    let case = case(r#"{"type":"add","msg_id":2}"#, r#"{"type":"init_ok"}"#, "").expect("a case");
+fn weak_case_lists_blind_spots() {
+    let case = case(r#"{"type":"add","msg_id":2}"#, r#"{"type":"init_ok"}"#, "")
+        .expect("the case is valid");
     let expected = "weakly checked: expects only init_ok, so it cannot catch a wrong or missing \
                     response to add";
     assert_eq!(case.weakness().as_deref(), Some(expected));
 }
 
 #[test]
-fn mistakes_are_told() {
+fn reports_invalid_cases() {
     for (output, more, expected) in [
         (r#"{"a":"{_: about 3}"}"#, "", "invalid condition `about 3`"),
         (

@@ -1,154 +1,184 @@
-//! The variables of a case: which texts are notation, and which values an output gives them.
+//! Decides which strings of a case are variables, and finds the values that an output binds them
+//! to.
 //!
-//! Braces can also be data. A text that the input has, and that no earlier answer has told, is
-//! sent and expected as it stands.
+//! Braces can also be ordinary data. A string in the input that no earlier response has captured is
+//! sent and expected literally.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::expected::{Actual, Expected, body_of};
-use crate::pattern::{Known, Name, Pattern};
+use super::expected::{ActualLine, ExpectedLine, message_body};
+use crate::pattern::{OwnedBindings, Pattern, VarName};
 
-/// Maximum number of assignments of variables that are tried.
-const MAX_TRIES: u32 = 2000;
+/// Maximum number of backtracking steps in the search for variable bindings.
+const MAX_SEARCH_STEPS: u32 = 2000;
 
-/// What is notation in a case.
+/// The variables of a case, and the strings in its input that must be treated as literals.
 #[derive(Debug, Clone, Default)]
-pub struct Notation {
-    names: BTreeSet<Name>,
-    /// Texts in the input that only look like it.
-    data: BTreeSet<String>,
+pub struct VariableScope {
+    names: BTreeSet<VarName>,
+    /// The strings in the input that refer to no variable, even if they contain braces.
+    literals: BTreeSet<String>,
 }
 
-/// All texts in a value.
-pub(super) fn texts(value: &Value) -> Vec<&str> {
+/// Returns all strings in `value`, recursively. Object keys are not included.
+pub(super) fn collect_strings(value: &Value) -> Vec<&str> {
     match value {
         Value::String(text) => vec![text],
-        Value::Array(items) => items.iter().flat_map(texts).collect(),
-        Value::Object(fields) => fields.values().flat_map(texts).collect(),
+        Value::Array(items) => items.iter().flat_map(collect_strings).collect(),
+        Value::Object(fields) => fields.values().flat_map(collect_strings).collect(),
         _ => Vec::new(),
     }
 }
 
-fn names(text: &str) -> BTreeSet<Name> {
+fn variable_names(text: &str) -> BTreeSet<VarName> {
     Pattern::parse(&text.into())
         .map(|pattern| pattern.variables())
         .unwrap_or_default()
 }
 
-impl Notation {
-    pub(super) fn of(input: &[String], output: &[String]) -> Self {
+impl VariableScope {
+    /// Infers the variables of a case from its input lines and expected lines.
+    pub(super) fn infer(input: &[String], output: &[String]) -> Self {
         let json = |line: &String| {
             serde_json::from_str(line).unwrap_or_else(|_| Value::from(line.as_str()))
         };
         let [input, output] =
             [input, output].map(|lines| lines.iter().map(json).collect::<Vec<Value>>());
-        let sent: Vec<&str> = input.iter().flat_map(texts).collect();
-        let mut notation = Self::default();
+        let sent: Vec<&str> = input.iter().flat_map(collect_strings).collect();
+        let mut scope = Self::default();
         for line in &output {
-            let request = input.iter().position(|request| answers(line, request));
-            for text in texts(line) {
+            let request = input
+                .iter()
+                .position(|request| is_response_to(line, request));
+            for text in collect_strings(line) {
                 let Ok(Pattern::Variable(variable)) = Pattern::parse(&text.into()) else {
                     continue;
                 };
-                let has_it = |line: &Value| texts(line).iter().any(|other| other.contains(text));
-                let is_told = input.iter().position(has_it).is_none_or(|first| {
+                let contains_text = |line: &Value| {
+                    collect_strings(line)
+                        .iter()
+                        .any(|other| other.contains(text))
+                };
+                let is_captured = input.iter().position(contains_text).is_none_or(|first| {
                     request.is_some_and(|request| request < first)
-                        || body_of(&input[first])["in_reply_to"] == text
+                        || message_body(&input[first])["in_reply_to"] == text
                 });
-                notation.names.extend(is_told.then_some(variable.name));
+                scope.names.extend(is_captured.then_some(variable.name));
             }
         }
-        let data = sent
+        let literals = sent
             .into_iter()
-            .filter(|text| names(text).is_disjoint(&notation.names));
-        notation.data = data.map(str::to_owned).collect();
-        notation
+            .filter(|text| variable_names(text).is_disjoint(&scope.names));
+        scope.literals = literals.map(str::to_owned).collect();
+        scope
     }
 
-    /// Whether a value stands for nothing but itself. Such a list is compared as a whole.
+    /// Returns whether `value` contains no pattern syntax, so that it is compared as a whole.
+    /// Objects are never literal, because they are matched field by field.
     pub(super) fn is_literal(&self, value: &Value) -> bool {
-        let is_notation = |text: &str| {
-            let is_open = Pattern::is_list_mark(text)
+        let is_pattern = |text: &str| {
+            let is_wildcard = Pattern::is_list_marker(text)
                 || ["{_}", "{_:", "{_*"]
                     .iter()
                     .any(|start| text.starts_with(start));
-            !self.data.contains(text) && (is_open || !names(text).is_disjoint(&self.names))
+            !self.literals.contains(text)
+                && (is_wildcard || !variable_names(text).is_disjoint(&self.names))
         };
-        !value.is_object() && !texts(value).into_iter().any(is_notation)
+        !value.is_object() && !collect_strings(value).into_iter().any(is_pattern)
     }
 
-    /// The template of a line of input, if it has variables.
+    /// Parses an input line as a template. Returns `None` if it has no variables.
     pub(super) fn template(&self, line: &str) -> Option<Pattern> {
         let value = serde_json::from_str(line).ok()?;
-        let template = Pattern::parse_except(&value, &|part| self.is_literal(part)).ok()?;
+        let template = Pattern::parse_with_literals(&value, &|part| self.is_literal(part)).ok()?;
         (!template.variables().is_empty()).then_some(template)
     }
 }
 
-/// Whether a line is the answer to a request.
-pub(super) fn answers(line: &Value, request: &Value) -> bool {
+/// Returns whether `line` is a response to `request`.
+pub(super) fn is_response_to(line: &Value, request: &Value) -> bool {
     let is_to_sender = line
         .get("dest")
         .zip(request.get("src"))
         .is_none_or(|(dest, src)| dest == src);
     is_to_sender
-        && body_of(line)
+        && message_body(line)
             .get("in_reply_to")
-            .is_some_and(|id| *id == body_of(request)["msg_id"])
+            .is_some_and(|id| *id == message_body(request)["msg_id"])
 }
 
-/// The values that each expected line takes from the first line that fits it.
-pub(super) fn first_values(expected: &[Expected], lines: &[Actual], strict: bool) -> Known {
-    let (mut known, mut left) = (Known::default(), lines.iter().collect::<Vec<_>>());
+/// Binds the variables greedily: each expected line takes its values from the first unused line
+/// that matches it.
+pub(super) fn greedy_bindings(
+    expected: &[ExpectedLine],
+    lines: &[ActualLine],
+    strict: bool,
+) -> OwnedBindings {
+    let (mut bindings, mut unused) = (OwnedBindings::default(), lines.iter().collect::<Vec<_>>());
     for one in expected.iter().filter(|one| !one.variables().is_empty()) {
-        if let Some(at) = left.iter().position(|line| one.fits(line, strict, &known)) {
-            known = one.ways(left.remove(at), strict, &known).swap_remove(0);
+        if let Some(at) = unused
+            .iter()
+            .position(|line| one.matches(line, strict, &bindings))
+        {
+            bindings = one
+                .all_bindings(unused.remove(at), strict, &bindings)
+                .swap_remove(0);
         }
     }
-    known
+    bindings
 }
 
-/// The search gave up.
-pub(super) struct TooMany;
+/// The error for a search that exceeded `MAX_SEARCH_STEPS`.
+pub(super) struct SearchLimitExceeded;
 
-/// Searches, by backtracking, for values with which an output is `accepted`.
-pub(super) fn solve(
-    expected: &[Expected],
-    lines: &[Actual],
+/// Searches by backtracking for variable bindings that satisfy `is_accepted`. Returns `None` if
+/// there are none.
+///
+/// # Errors
+///
+/// Fails if the search exceeds `MAX_SEARCH_STEPS`.
+pub(super) fn search_bindings(
+    expected: &[ExpectedLine],
+    lines: &[ActualLine],
     strict: bool,
-    accepted: impl Fn(&Known) -> bool,
-) -> Result<Option<Known>, TooMany> {
-    let can_come = |one: &Expected| {
+    is_accepted: impl Fn(&OwnedBindings) -> bool,
+) -> Result<Option<OwnedBindings>, SearchLimitExceeded> {
+    let has_match = |one: &ExpectedLine| {
         lines
             .iter()
-            .any(|line| one.fits(line, strict, &Known::default()))
+            .any(|line| one.matches(line, strict, &OwnedBindings::default()))
     };
-    if !expected.iter().all(can_come) {
+    if !expected.iter().all(has_match) {
         return Ok(None);
     }
-    let binding: Vec<&Expected> = expected
+    let with_variables: Vec<&ExpectedLine> = expected
         .iter()
         .filter(|one| !one.variables().is_empty())
         .collect();
-    let mut stack = vec![(0, Known::default())];
-    for _ in 0..MAX_TRIES {
-        let Some((depth, known)) = stack.pop() else {
+    let mut stack = vec![(0, OwnedBindings::default())];
+    for _ in 0..MAX_SEARCH_STEPS {
+        let Some((depth, bindings)) = stack.pop() else {
             return Ok(None);
         };
-        match binding.get(depth) {
+        match with_variables.get(depth) {
             Some(one) => {
-                let mut ways: Vec<Known> = lines
+                let mut extensions: Vec<OwnedBindings> = lines
                     .iter()
-                    .flat_map(|line| one.ways(line, strict, &known))
+                    .flat_map(|line| one.all_bindings(line, strict, &bindings))
                     .collect();
-                ways.dedup();
-                stack.extend(ways.into_iter().rev().map(|known| (depth + 1, known)));
+                extensions.dedup();
+                stack.extend(
+                    extensions
+                        .into_iter()
+                        .rev()
+                        .map(|bindings| (depth + 1, bindings)),
+                );
             }
-            None if accepted(&known) => return Ok(Some(known)),
+            None if is_accepted(&bindings) => return Ok(Some(bindings)),
             None => {}
         }
     }
-    Err(TooMany)
+    Err(SearchLimitExceeded)
 }

@@ -1,19 +1,20 @@
-//! What a case could not have caught.
+//! Describes the bugs that a case cannot catch.
 
 use serde_json::Value;
 
 use super::Case;
-use super::expected::{Expected, body_of};
-use super::variables::answers;
+use super::expected::{ExpectedLine, message_body};
+use super::variables::is_response_to;
 
 impl Case {
-    /// Why a program that passes this case has shown little, if that is so.
+    /// Returns a warning if the case expects no output or only `init_ok`, so that passing it proves
+    /// little.
     #[must_use]
     pub fn weakness(&self) -> Option<String> {
         let expects = match &self.expected[..] {
             _ if !self.counted.is_empty() => return None,
             [] => "no output",
-            all if all.iter().all(Expected::is_init_ok) => "only init_ok",
+            all if all.iter().all(ExpectedLine::is_init_ok) => "only init_ok",
             _ => return None,
         };
         let missed = self.blind_spots().map(|missed| format!(", so it {missed}"));
@@ -23,7 +24,8 @@ impl Case {
         ))
     }
 
-    /// The mistakes that pass, as the predicate of a sentence.
+    /// Describes the wrong responses that would still pass, as a phrase that starts with "cannot
+    /// catch". Returns `None` if there are none or they cannot be determined.
     #[must_use]
     pub fn blind_spots(&self) -> Option<String> {
         let counted = self
@@ -31,16 +33,16 @@ impl Case {
             .iter()
             .filter(|one| *one.times.start() > 0)
             .map(|one| &one.line);
-        // What a text or a regular expression is about is not known.
-        let lines = self.expected.iter().chain(counted).map(Expected::json);
+        // Plain text and regular expressions cannot be related to a request.
+        let lines = self.expected.iter().chain(counted).map(ExpectedLine::json);
         let lines: Vec<&Value> = lines.collect::<Option<_>>()?;
-        let (mut unanswered, mut unread) = (Vec::new(), Vec::new());
+        let (mut unchecked_responses, mut unchecked_values) = (Vec::new(), Vec::new());
         for request in self
             .input
             .iter()
             .filter_map(|line| serde_json::from_str::<Value>(line).ok())
         {
-            let body = body_of(&request);
+            let body = message_body(&request);
             let kind = body["type"]
                 .as_str()
                 .filter(|kind| *kind != "init" && body.get("msg_id").is_some());
@@ -50,14 +52,14 @@ impl Case {
             let by_type = |line: &Value| {
                 line.get("in_reply_to").is_none() && line["type"] == format!("{kind}_ok")
             };
-            let answer = lines
+            let response = lines
                 .iter()
-                .find(|line| answers(line, &request) || by_type(body_of(line)));
-            let is_head =
+                .find(|line| is_response_to(line, &request) || by_type(message_body(line)));
+            let is_header_field =
                 |name: &String| ["type", "in_reply_to", "msg_id"].contains(&name.as_str());
-            let list = match answer.and_then(|line| body_of(line).as_object()) {
-                None => &mut unanswered,
-                Some(fields) if fields.keys().all(is_head) => &mut unread,
+            let list = match response.and_then(|line| message_body(line).as_object()) {
+                None => &mut unchecked_responses,
+                Some(fields) if fields.keys().all(is_header_field) => &mut unchecked_values,
                 Some(_) => continue,
             };
             if !list.contains(&kind) {
@@ -65,12 +67,12 @@ impl Case {
             }
         }
         let parts = [
-            ("a wrong or missing response to", unanswered),
-            ("wrong values in the response to", unread),
+            ("a wrong or missing response to", unchecked_responses),
+            ("wrong values in the response to", unchecked_values),
         ];
         let parts = parts.iter().filter(|(_, kinds)| !kinds.is_empty());
         let parts: Vec<String> = parts
-            .map(|(what, kinds)| format!("{what} {}", kinds.join(" or ")))
+            .map(|(phrase, kinds)| format!("{phrase} {}", kinds.join(" or ")))
             .collect();
         (!parts.is_empty()).then(|| format!("cannot catch {}", parts.join(", or ")))
     }

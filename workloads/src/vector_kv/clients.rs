@@ -1,43 +1,46 @@
-//! What clients of `vector-kv` do: put with clocks of all relations, get, and resolve.
+//! Generates `vector-kv` operations: gets, resolves, and puts with dominating, dominated and
+//! concurrent clocks.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use checker::run::OpError;
-use checker::run::mv_register::Clock;
+use checker::run::mv_register::VectorClock;
 use protocol::{Reply, Request, number};
 use serde_json::{Value, json};
 
-use super::clocks::Clocks;
-use super::keys::{KeyState, Keys, is_shared};
-use super::wire::{Sibling, says_rejected};
-use crate::generator::{Answer, ClientView, Generator, Op, Setup, understand};
-use crate::random::{Seed, Stream};
-use crate::rounds::{ClientQueues, Rounds};
-use crate::values::Values;
+use super::clocks::ClockGenerator;
+use super::keys::{KeySpace, KeyState, is_shared};
+use super::wire::{Sibling, is_rejection_code};
+use crate::generator::{
+    ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, default_interpret_response,
+};
+use crate::random::{RandomStream, Seed};
+use crate::rounds::{ClientQueues, RoundScheduler};
+use crate::values::ValueGenerator;
 
-/// See the module.
-pub(super) struct Clients {
+/// The operation generator for `vector-kv`.
+pub(super) struct VectorKvGenerator {
     nodes: usize,
     clients: usize,
-    keys: Keys,
-    known: BTreeMap<String, KeyState>,
-    slots: Vec<Slot>,
-    values: Values,
-    rounds: Rounds<FinalOp>,
-    final_draws: Stream,
-    in_final: bool,
-    /// Whether the current final pass resolves anything.
-    resolving: bool,
-    /// By key and node: what the current final pass has read last.
-    read: BTreeMap<(String, usize), Vec<Clock>>,
+    keys: KeySpace,
+    key_states: BTreeMap<String, KeyState>,
+    slots: Vec<ClientState>,
+    values: ValueGenerator,
+    rounds: RoundScheduler<FinalOp>,
+    final_random: RandomStream,
+    is_final_phase: bool,
+    /// Whether the current final pass resolves any key.
+    is_resolving: bool,
+    /// The clocks that the current final pass last read, by key and node.
+    final_clocks: BTreeMap<(String, usize), Vec<VectorClock>>,
 }
 
-/// One client.
+/// The follow-up operations that one client has planned.
 #[derive(Debug, Default)]
-struct Slot {
-    /// The key that it shall resolve next.
+struct ClientState {
+    /// The key to resolve next.
     to_resolve: Option<String>,
-    /// The key that it shall get next.
+    /// The key to get next.
     to_get: Option<String>,
 }
 
@@ -47,87 +50,92 @@ enum FinalOp {
     Resolve(String),
 }
 
-impl Clients {
-    pub(super) fn new(setup: &Setup<'_>) -> Self {
+impl VectorKvGenerator {
+    pub(super) fn new(setup: &RunSetup<'_>) -> Self {
         let clients = setup.options.client_count();
         let nodes = setup.node_ids.len();
         Self {
             nodes,
             clients,
-            keys: Keys::new(clients, nodes),
-            known: BTreeMap::new(),
-            slots: (0..clients).map(|_| Slot::default()).collect(),
-            values: Values::new(clients),
-            rounds: Rounds::default(),
-            // Which clock of several good ones resolves a key decides nothing.
-            final_draws: Seed(0).stream("vector-kv/final"),
-            in_final: false,
-            resolving: false,
-            read: BTreeMap::new(),
+            keys: KeySpace::new(clients, nodes),
+            key_states: BTreeMap::new(),
+            slots: (0..clients).map(|_| ClientState::default()).collect(),
+            values: ValueGenerator::new(clients),
+            rounds: RoundScheduler::default(),
+            // A fixed seed suffices, because any dominating clock resolves a key equally well.
+            final_random: Seed(0).stream("vector-kv/final"),
+            is_final_phase: false,
+            is_resolving: false,
+            final_clocks: BTreeMap::new(),
         }
     }
 
-    fn draw_key(&self, process: ClientView, random: &mut Stream) -> String {
+    fn sample_key(&self, process: ClientContext, random: &mut RandomStream) -> String {
         let share = random.below(100);
         let keys = match share {
-            0..50 => Keys::private(process.slot),
-            50..75 if process.nodes_talk => Keys::shared(),
-            _ => self.keys.of_node(process.node),
+            0..50 => KeySpace::private(process.slot),
+            50..75 if process.nodes_communicate => KeySpace::shared(),
+            _ => self.keys.node_local(process.node),
         };
-        random.pick(&keys).cloned().unwrap_or_default()
+        random.choose(&keys).cloned().unwrap_or_default()
     }
 
-    fn clocks(&self, slot: usize) -> Clocks {
-        Clocks::new(slot, self.clients)
+    fn clock_generator(&self, slot: usize) -> ClockGenerator {
+        ClockGenerator::new(slot, self.clients)
     }
 
-    fn put(&mut self, key: &str, slot: usize, random: &mut Stream) -> Op {
-        let clocks = self.clocks(slot);
-        let state = self.known.entry(key.to_owned()).or_default();
-        let clock = clocks.draw(state, random);
-        state.attempt(&clock);
+    fn put(&mut self, key: &str, slot: usize, random: &mut RandomStream) -> GeneratedOp {
+        let clocks = self.clock_generator(slot);
+        let state = self.key_states.entry(key.to_owned()).or_default();
+        let clock = clocks.generate(state, random);
+        state.record_attempt(&clock);
         // Siblings are distinguished by their clocks, and may have equal values.
-        let value = match random.chance(1, 4) {
+        let value = match random.random_ratio(1, 4) {
             true => "repeated".to_owned(),
-            false => self.values.text(slot, key),
+            false => self.values.next_string(slot, key),
         };
-        write("kv_put", "kv_put_ok", key, &value, &clock)
+        write_op("kv_put", "kv_put_ok", key, &value, &clock)
     }
 
-    fn resolve(&mut self, key: &str, slot: usize, random: Option<&mut Stream>) -> Op {
-        let clocks = self.clocks(slot);
-        let state = self.known.entry(key.to_owned()).or_default();
+    fn resolve(
+        &mut self,
+        key: &str,
+        slot: usize,
+        random: Option<&mut RandomStream>,
+    ) -> GeneratedOp {
+        let clocks = self.clock_generator(slot);
+        let state = self.key_states.entry(key.to_owned()).or_default();
         let is_final = random.is_none();
-        let random = random.unwrap_or(&mut self.final_draws);
+        let random = random.unwrap_or(&mut self.final_random);
         // As if a concurrent put had arrived between the client's get and its resolve.
-        let is_partial = !is_final && random.chance(1, 2);
+        let is_partial = !is_final && random.random_ratio(1, 2);
         let partial = is_partial
-            .then(|| clocks.above_one(state, random))
+            .then(|| clocks.dominate_one(state, random))
             .flatten();
-        let clock = partial.unwrap_or_else(|| clocks.above_all(state, random));
-        state.attempt(&clock);
-        let value = self.values.text(slot, key);
-        write("kv_resolve", "kv_resolve_ok", key, &value, &clock)
+        let clock = partial.unwrap_or_else(|| clocks.dominate_all(state, random));
+        state.record_attempt(&clock);
+        let value = self.values.next_string(slot, key);
+        write_op("kv_resolve", "kv_resolve_ok", key, &value, &clock)
     }
 
-    /// The keys that a client reads in the final phase: its own; the first client of each node
-    /// also the node's and those of all.
+    /// Returns the keys that a client reads in the final phase. Every client reads its private
+    /// keys. The first client of each node also reads that node's keys and the shared keys.
     fn final_keys(&self, slot: usize) -> Vec<String> {
-        let mut keys = Keys::private(slot);
-        if slot < self.readers() {
-            keys.extend(self.keys.of_node(slot));
-            keys.extend(Keys::shared());
+        let mut keys = KeySpace::private(slot);
+        if slot < self.reader_count() {
+            keys.extend(self.keys.node_local(slot));
+            keys.extend(KeySpace::shared());
         }
-        keys.retain(|key| self.known.contains_key(key));
+        keys.retain(|key| self.key_states.contains_key(key));
         keys
     }
 
-    fn readers(&self) -> usize {
+    fn reader_count(&self) -> usize {
         self.nodes.min(self.clients)
     }
 
-    /// What clients do in a phase of a final pass: get everything, resolve what has siblings, get
-    /// everything again.
+    /// Returns the operations for one phase of a final pass. The phases get every key, resolve the
+    /// keys with siblings, and get every key again.
     fn next_phase(&mut self, phase: u32) -> Option<ClientQueues<FinalOp>> {
         let slots = 0..self.clients;
         let gets = |slot| {
@@ -139,112 +147,126 @@ impl Clients {
         match phase {
             0 => Some(slots.map(gets).collect()),
             1 => {
-                let queues: ClientQueues<FinalOp> = slots.map(|slot| self.resolves(slot)).collect();
-                self.resolving = queues.iter().any(|queue| !queue.is_empty());
+                let queues: ClientQueues<FinalOp> =
+                    slots.map(|slot| self.plan_resolves(slot)).collect();
+                self.is_resolving = queues.iter().any(|queue| !queue.is_empty());
                 Some(queues)
             }
-            2 if self.resolving => Some(slots.map(gets).collect()),
+            2 if self.is_resolving => Some(slots.map(gets).collect()),
             _ => None,
         }
     }
 
-    /// What a client resolves: keys with siblings, on which all nodes that have them agree.
-    fn resolves(&self, slot: usize) -> VecDeque<FinalOp> {
-        let shared = Keys::shared();
-        let mine = |key: &String| {
-            let place = shared.iter().position(|other| other == key);
-            place.is_none_or(|place| place % self.readers() == slot)
+    /// Returns the resolves for a client: one for each of its keys that has siblings on which all
+    /// nodes agree.
+    fn plan_resolves(&self, slot: usize) -> VecDeque<FinalOp> {
+        let shared = KeySpace::shared();
+        let is_assigned = |key: &String| {
+            let index = shared.iter().position(|other| other == key);
+            index.is_none_or(|index| index % self.reader_count() == slot)
         };
         let node = slot % self.nodes;
         let has_siblings = |key: &String| {
-            let read = self.read.get(&(key.clone(), node));
-            read.is_some_and(|clocks| clocks.len() > 1) && self.agreed(key)
+            let read = self.final_clocks.get(&(key.clone(), node));
+            read.is_some_and(|clocks| clocks.len() > 1) && self.has_agreement(key)
         };
-        let keys = self.final_keys(slot).into_iter().filter(mine);
+        let keys = self.final_keys(slot).into_iter().filter(is_assigned);
         keys.filter(has_siblings).map(FinalOp::Resolve).collect()
     }
 
-    /// Whether all nodes that were to be asked for a key returned the same clocks.
-    fn agreed(&self, key: &str) -> bool {
+    /// Returns whether all nodes that should have the key returned the same clocks for it.
+    fn has_agreement(&self, key: &str) -> bool {
         if !is_shared(key) {
             return true;
         }
-        let mut read = (0..self.readers()).map(|node| self.read.get(&(key.to_owned(), node)));
+        let mut read =
+            (0..self.reader_count()).map(|node| self.final_clocks.get(&(key.to_owned(), node)));
         let first = read.next().flatten();
         first.is_some() && read.all(|other| other == first)
     }
 
-    fn take_get(&mut self, process: ClientView, key: &str, siblings: &[Sibling]) {
-        let state = self.known.entry(key.to_owned()).or_default();
+    fn record_get(&mut self, process: ClientContext, key: &str, siblings: &[Sibling]) {
+        let state = self.key_states.entry(key.to_owned()).or_default();
         for sibling in siblings {
-            state.learn(&sibling.clock);
+            state.record_stored(&sibling.clock);
         }
-        if self.in_final {
-            let mut clocks: Vec<Clock> = siblings.iter().map(|s| s.clock.clone()).collect();
+        if self.is_final_phase {
+            let mut clocks: Vec<VectorClock> = siblings.iter().map(|s| s.clock.clone()).collect();
             clocks.sort();
-            self.read.insert((key.to_owned(), process.node), clocks);
-        } else if siblings.len() > 1 && Keys::private(process.slot).iter().any(|k| k == key) {
+            self.final_clocks
+                .insert((key.to_owned(), process.node), clocks);
+        } else if siblings.len() > 1 && KeySpace::private(process.slot).iter().any(|k| k == key) {
             self.slots[process.slot].to_resolve = Some(key.to_owned());
         }
     }
 }
 
-impl Generator for Clients {
-    fn next(&mut self, process: ClientView, random: &mut Stream) -> Option<Op> {
+impl Generator for VectorKvGenerator {
+    fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let slot = &mut self.slots[process.slot];
         let (to_resolve, to_get) = (slot.to_resolve.take(), slot.to_get.take());
         if let Some(key) = to_get {
-            return Some(get(&key));
+            return Some(get_op(&key));
         }
         if let Some(key) = to_resolve
-            && random.chance(1, 2)
+            && random.random_ratio(1, 2)
         {
             self.slots[process.slot].to_get = Some(key.clone());
             return Some(self.resolve(&key, process.slot, Some(random)));
         }
-        let key = self.draw_key(process, random);
+        let key = self.sample_key(process, random);
         Some(match random.below(10) {
-            0..4 => get(&key),
+            0..4 => get_op(&key),
             _ => self.put(&key, process.slot, random),
         })
     }
 
-    fn final_read(&mut self, pass: u32, round: u32, process: ClientView) -> Option<Op> {
-        self.in_final = true;
+    fn next_final_op(
+        &mut self,
+        pass: u32,
+        round: u32,
+        process: ClientContext,
+    ) -> Option<GeneratedOp> {
+        self.is_final_phase = true;
         if round == 0 && process.slot == 0 {
-            self.read.clear();
+            self.final_clocks.clear();
         }
         let mut rounds = std::mem::take(&mut self.rounds);
-        let taken = rounds.next((pass, round), process.slot, |phase| self.next_phase(phase));
+        let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
         self.rounds = rounds;
-        Some(match taken? {
-            FinalOp::Get(key) => get(&key),
+        Some(match next_op? {
+            FinalOp::Get(key) => get_op(&key),
             FinalOp::Resolve(key) => self.resolve(&key, process.slot, None),
         })
     }
 
-    fn value(&mut self, process: ClientView, op: &Op, reply: &Reply) -> Result<Value, String> {
+    fn extract_result(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> Result<Value, String> {
         let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
         match op.f {
             "kv_put" => {
-                let answer = put_answer(reply)?;
-                if let (Some(sibling), true) = (Sibling::of(&op.value), answer.1) {
-                    let state = self.known.entry(key.to_owned()).or_default();
-                    state.learn(&sibling.clock);
+                let parsed = parse_put_response(reply)?;
+                if let (Some(sibling), true) = (Sibling::from_value(&op.value), parsed.1) {
+                    let state = self.key_states.entry(key.to_owned()).or_default();
+                    state.record_stored(&sibling.clock);
                 }
-                Ok(answer.0)
+                Ok(parsed.0)
             }
             "kv_get" => {
-                let siblings = get_answer(reply)?;
-                self.take_get(process, key, &siblings);
+                let siblings = parse_get_response(reply)?;
+                self.record_get(process, key, &siblings);
                 Ok(siblings.iter().map(Sibling::to_value).collect())
             }
             _ => {
-                let state = self.known.entry(key.to_owned()).or_default();
-                if let Some(sibling) = Sibling::of(&op.value) {
-                    state.learn(&sibling.clock);
+                let state = self.key_states.entry(key.to_owned()).or_default();
+                if let Some(sibling) = Sibling::from_value(&op.value) {
+                    state.record_stored(&sibling.clock);
                 }
-                // The task does not name the status of a resolve that leaves siblings.
+                // The specification does not define the status of a resolve that leaves siblings.
                 match reply.get("status").and_then(Value::as_str) {
                     Some("resolved") => {}
                     Some("conflict") if state.stored.len() > 1 => {}
@@ -255,25 +277,30 @@ impl Generator for Clients {
         }
     }
 
-    fn failed(&mut self, process: ClientView, op: &Op, error: &OpError) {
+    fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
         let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
         if op.f == "kv_get" && error.code == Some(20) {
-            self.take_get(process, key, &[]);
+            self.record_get(process, key, &[]);
         } else if op.f == "kv_put"
             && error.code.is_none()
-            && let Some(sibling) = Sibling::of(&op.value)
+            && let Some(sibling) = Sibling::from_value(&op.value)
         {
-            // It may be there, so that later clocks should take it into account.
-            let state = self.known.entry(key.to_owned()).or_default();
-            state.learn(&sibling.clock);
+            // The put may have been applied, so later clocks should account for it.
+            let state = self.key_states.entry(key.to_owned()).or_default();
+            state.record_stored(&sibling.clock);
         }
     }
 
-    /// An error that answers a put is a rejection unless its code says that it is none: the
-    /// exercise does not say with which code to reject.
-    fn answer(&mut self, process: ClientView, op: &Op, reply: &Reply) -> Answer {
+    /// Treats an error response to a put as a rejection, unless its code rules that out. The
+    /// specification does not define a code for rejections.
+    fn interpret_response(
+        &mut self,
+        process: ClientContext,
+        op: &GeneratedOp,
+        reply: &Reply,
+    ) -> OpOutcome {
         match reply.error_code() {
-            Some(code) if op.f == "kv_put" && says_rejected(code) => {
+            Some(code) if op.f == "kv_put" && is_rejection_code(code) => {
                 let text = reply
                     .get("text")
                     .and_then(Value::as_str)
@@ -283,16 +310,16 @@ impl Generator for Clients {
                     name: "rejected".to_owned(),
                     text: text.to_owned(),
                 };
-                self.failed(process, op, &error);
-                Answer::Fail(error)
+                self.on_op_error(process, op, &error);
+                OpOutcome::Fail(error)
             }
-            _ => understand(self, process, op, reply),
+            _ => default_interpret_response(self, process, op, reply),
         }
     }
 }
 
-/// The answer to a put as it stands in the history, and whether the value is stored.
-fn put_answer(reply: &Reply) -> Result<(Value, bool), String> {
+/// Parses the response to a put. Returns its value for the history, and whether the put was stored.
+fn parse_put_response(reply: &Reply) -> Result<(Value, bool), String> {
     let status = reply
         .get("status")
         .and_then(Value::as_str)
@@ -300,7 +327,7 @@ fn put_answer(reply: &Reply) -> Result<(Value, bool), String> {
     match status {
         "written" => Ok((json!({"status": "written"}), true)),
         "conflict" => {
-            let siblings = reply.whole("siblings", number::whole)?;
+            let siblings = reply.get_integer("siblings", number::to_u64)?;
             Ok((json!({"status": "conflict", "siblings": siblings}), true))
         }
         _ if status.contains("stale") || status.starts_with("reject") => {
@@ -310,20 +337,30 @@ fn put_answer(reply: &Reply) -> Result<(Value, bool), String> {
     }
 }
 
-fn get_answer(reply: &Reply) -> Result<Vec<Sibling>, String> {
-    let siblings = reply.list("values")?.iter().map(Sibling::of).collect();
+fn parse_get_response(reply: &Reply) -> Result<Vec<Sibling>, String> {
+    let siblings = reply
+        .get_list("values")?
+        .iter()
+        .map(Sibling::from_value)
+        .collect();
     Option::ok_or_else(siblings, || {
         "a `value` and a `clock` in each of the values".to_owned()
     })
 }
 
-fn write(f: &'static str, reply_kind: &'static str, key: &str, value: &str, clock: &Clock) -> Op {
+fn write_op(
+    f: &'static str,
+    reply_kind: &'static str,
+    key: &str,
+    value: &str,
+    clock: &VectorClock,
+) -> GeneratedOp {
     let sibling = Sibling {
         value: value.into(),
         clock: clock.clone(),
     };
     let request = Request::new(f).with("key", key).with("value", value);
-    Op {
+    GeneratedOp {
         f,
         key: Some(key.into()),
         value: sibling.to_value(),
@@ -333,8 +370,8 @@ fn write(f: &'static str, reply_kind: &'static str, key: &str, value: &str, cloc
     }
 }
 
-fn get(key: &str) -> Op {
-    Op {
+fn get_op(key: &str) -> GeneratedOp {
+    GeneratedOp {
         f: "kv_get",
         key: Some(key.into()),
         value: Value::Null,

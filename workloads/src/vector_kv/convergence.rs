@@ -1,32 +1,35 @@
-//! The check `convergence`: keys that are written at several nodes end alike on all of them, with
-//! exactly the acknowledged values that nothing dominates.
+//! The `convergence` check: a key that is written at several nodes must end with the same siblings
+//! on all of them. These must cover every acknowledged write and include none that an acknowledged
+//! write dominates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::run::mv_register::{Clock, Outcome, admit};
-use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use checker::run::mv_register::{MvResponse, VectorClock, insert_sibling};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Invocation, Operation};
 
-use super::key_of;
 use super::keys::is_shared;
-use super::wire::{Sibling, outcome, returned};
+use super::op_key;
+use super::wire::{Sibling, put_outcome, returned_siblings};
 use crate::monitor::Monitor;
 
-/// See the module. It looks at the last get of each key on each node, at the end and before a key
-/// is resolved in the final phase. Such keys only exist when nodes talk to each other.
+/// The monitor for the `convergence` check. It compares the last get of each shared key on each
+/// node, at the end of the run and before the final phase resolves the key. Shared keys exist only
+/// if the nodes replicate.
 #[derive(Debug, Default)]
 pub(super) struct ConvergenceCheck {
     nodes: Vec<String>,
-    keys: BTreeMap<String, Key>,
-    undecided: BTreeSet<String>,
-    findings: Findings,
+    keys: BTreeMap<String, SharedKey>,
+    unresponsive: BTreeSet<String>,
+    anomalies: AnomalyCollector,
 }
 
 #[derive(Debug, Default)]
-struct Key {
-    /// Acknowledged clocks that no acknowledged clock dominates, with their operations.
-    acknowledged: Vec<(u64, Clock)>,
-    /// By node: its last final get.
-    last: BTreeMap<String, Operation>,
+struct SharedKey {
+    /// The acknowledged clocks that no other acknowledged clock dominates, with their operation
+    /// indices.
+    acknowledged: Vec<(u64, VectorClock)>,
+    /// The last final get on each node.
+    last_gets: BTreeMap<String, Operation>,
 }
 
 impl ConvergenceCheck {
@@ -37,40 +40,43 @@ impl ConvergenceCheck {
         }
     }
 
-    /// What is wrong with a key, and the nodes that did not answer its last get.
-    fn judge(&self, name: &str) -> (Option<Anomaly>, Vec<&str>) {
+    /// Checks one key. Returns its anomaly, if any, and the nodes that did not respond to its last
+    /// get.
+    fn check_key(&self, name: &str) -> (Option<Anomaly>, Vec<&str>) {
         let Some(key) = self.keys.get(name) else {
             return (None, Vec::new());
         };
-        let (mut lists, mut undecided) = (Vec::new(), Vec::new());
+        let (mut lists, mut unresponsive) = (Vec::new(), Vec::new());
         for node in &self.nodes {
-            let last = key.last.get(node);
-            match last.and_then(|op| Some((op, returned(op)?))) {
+            let last = key.last_gets.get(node);
+            match last.and_then(|op| Some((op, returned_siblings(op)?))) {
                 Some(list) => lists.push(list),
-                None => undecided.push(node.as_str()),
+                None => unresponsive.push(node.as_str()),
             }
         }
         let different = lists
             .windows(2)
-            .find(|pair| clocks(&pair[0].1) != clocks(&pair[1].1));
+            .find(|pair| clock_set(&pair[0].1) != clock_set(&pair[1].1));
         let anomaly = match different {
-            Some(pair) => Some(diverged(&pair[0], &pair[1])),
-            None => lists.first().and_then(|(op, list)| key.judge(op, list)),
+            Some(pair) => Some(divergence_anomaly(&pair[0], &pair[1])),
+            None => lists
+                .first()
+                .and_then(|(op, list)| key.check_siblings(op, list)),
         };
-        (anomaly, undecided)
+        (anomaly, unresponsive)
     }
 
-    fn judge_and_keep(&mut self, name: &str) {
-        let (anomaly, undecided) = self.judge(name);
-        let undecided: Vec<String> = undecided.into_iter().map(str::to_owned).collect();
-        self.undecided.extend(undecided);
-        self.findings.extend(anomaly);
+    fn check_and_record(&mut self, name: &str) {
+        let (anomaly, unresponsive) = self.check_key(name);
+        let unresponsive: Vec<String> = unresponsive.into_iter().map(str::to_owned).collect();
+        self.unresponsive.extend(unresponsive);
+        self.anomalies.extend(anomaly);
     }
 }
 
-impl Key {
-    fn judge(&self, op: &Operation, list: &[Sibling]) -> Option<Anomaly> {
-        let said = format!("in the final reads, {}", describe(op, list));
+impl SharedKey {
+    fn check_siblings(&self, op: &Operation, list: &[Sibling]) -> Option<Anomaly> {
+        let observed = format!("in the final reads, {}", describe(op, list));
         for (writer, clock) in &self.acknowledged {
             let covers = |s: &&Sibling| {
                 s.clock
@@ -78,25 +84,25 @@ impl Key {
                     .is_some_and(std::cmp::Ordering::is_ge)
             };
             if !list.iter().any(|s| covers(&s)) {
-                let what = format!(
-                    "Lost sibling: {said}. The acknowledged write with clock {:?} (op {}) is \
+                let summary = format!(
+                    "Lost sibling: {observed}. The acknowledged write with clock {:?} (op {}) is \
                      missing, and no sibling dominates it.",
                     clock.0,
                     writer + 1
                 );
-                return Some(with(
-                    Anomaly::new("lost-sibling", what).with_op(op),
+                return Some(with_op_index(
+                    Anomaly::new("lost-sibling", summary).with_op(op),
                     *writer,
                 ));
             }
             if let Some(old) = list.iter().find(|s| clock.dominates(&s.clock)) {
-                let what = format!(
-                    "Dominated sibling: {said}, but clock {:?} (op {}) dominates {old}.",
+                let summary = format!(
+                    "Dominated sibling: {observed}, but clock {:?} (op {}) dominates {old}.",
                     clock.0,
                     writer + 1
                 );
-                let anomaly = Anomaly::new("dominated-sibling", what);
-                return Some(with(anomaly.with_op(op), *writer));
+                let anomaly = Anomaly::new("dominated-sibling", summary);
+                return Some(with_op_index(anomaly.with_op(op), *writer));
             }
         }
         None
@@ -109,57 +115,59 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        // Clients resolve a key when its nodes agree: this is what they had agreed on.
-        if op.is_final && op.f == "kv_resolve" && is_shared(key_of(op)) {
-            self.judge_and_keep(key_of(op));
+        // Clients resolve a key once the nodes agree on it, so check the agreed state now.
+        if op.is_final && op.f == "kv_resolve" && is_shared(op_key(op)) {
+            self.check_and_record(op_key(op));
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let name = key_of(&op.invocation);
+        let name = op_key(&op.invocation);
         let is_get = op.invocation.f == "kv_get";
-        // A key that was never written is not read in the end.
+        // Ignore non-final gets: they would add keys that were never written, which the final phase
+        // does not read.
         if !is_shared(name) || is_get && !op.invocation.is_final {
             return;
         }
         let key = self.keys.entry(name.to_owned()).or_default();
         if is_get {
-            key.last.insert(op.invocation.node.clone(), op.clone());
+            key.last_gets.insert(op.invocation.node.clone(), op.clone());
             return;
         }
-        let accepted = op.is_ok() && outcome(op) != Some(Outcome::Rejected);
-        if let Some(sibling) = Sibling::of(&op.invocation.value)
+        let accepted = op.is_ok() && put_outcome(op) != Some(MvResponse::Rejected);
+        if let Some(sibling) = Sibling::from_value(&op.invocation.value)
             && (accepted || op.is_ok() && op.invocation.f == "kv_resolve")
         {
             let written = (op.invocation.index, sibling.clock);
-            admit(&mut key.acknowledged, written, |(_, clock)| clock);
+            insert_sibling(&mut key.acknowledged, written, |(_, clock)| clock);
         }
     }
 
-    /// All nodes agree on one value of every key.
+    /// Returns whether all nodes agree on at most one value for every key.
     fn has_converged(&self) -> bool {
         self.keys.iter().all(|(name, key)| {
-            let is_resolved = |op: &Operation| returned(op).is_some_and(|list| list.len() <= 1);
-            let (anomaly, undecided) = self.judge(name);
-            anomaly.is_none() && undecided.is_empty() && key.last.values().all(is_resolved)
+            let is_resolved =
+                |op: &Operation| returned_siblings(op).is_some_and(|list| list.len() <= 1);
+            let (anomaly, unresponsive) = self.check_key(name);
+            anomaly.is_none() && unresponsive.is_empty() && key.last_gets.values().all(is_resolved)
         })
     }
 
     fn finish(&mut self) -> CheckResult {
         let names: Vec<String> = self.keys.keys().cloned().collect();
         for name in &names {
-            self.judge_and_keep(name);
+            self.check_and_record(name);
         }
         let keys = names.len();
-        let result = if self.findings.is_empty() && !self.undecided.is_empty() {
-            let nodes: Vec<&str> = self.undecided.iter().map(String::as_str).collect();
-            let what = format!(
+        let result = if self.anomalies.is_empty() && !self.unresponsive.is_empty() {
+            let nodes: Vec<&str> = self.unresponsive.iter().map(String::as_str).collect();
+            let summary = format!(
                 "Could not check convergence: {} did not respond to all final reads.",
                 nodes.join(", ")
             );
-            CheckResult::unknown(self.name(), what)
+            CheckResult::unknown(self.name(), summary)
         } else {
-            let otherwise = match keys {
+            let pass_summary = match keys {
                 0 => "The nodes do not replicate, so no key was written on more than one node."
                     .to_owned(),
                 _ => format!(
@@ -167,14 +175,14 @@ impl Monitor for ConvergenceCheck {
                      total)."
                 ),
             };
-            let findings = std::mem::take(&mut self.findings);
-            findings.into_result(self.name(), &otherwise)
+            let anomalies = std::mem::take(&mut self.anomalies);
+            anomalies.into_result(self.name(), &pass_summary)
         };
-        result.with_figure("shared_keys", keys)
+        result.with_stat("shared_keys", keys)
     }
 }
 
-fn clocks(list: &[Sibling]) -> BTreeSet<&Clock> {
+fn clock_set(list: &[Sibling]) -> BTreeSet<&VectorClock> {
     list.iter().map(|sibling| &sibling.clock).collect()
 }
 
@@ -185,20 +193,20 @@ fn describe(op: &Operation, list: &[Sibling]) -> String {
         false => all.join(", "),
     };
     let node = &op.invocation.node;
-    format!("{node} has {all} for key {:?}", key_of(&op.invocation))
+    format!("{node} has {all} for key {:?}", op_key(&op.invocation))
 }
 
-fn diverged(a: &(&Operation, Vec<Sibling>), b: &(&Operation, Vec<Sibling>)) -> Anomaly {
-    let what = format!(
+fn divergence_anomaly(a: &(&Operation, Vec<Sibling>), b: &(&Operation, Vec<Sibling>)) -> Anomaly {
+    let summary = format!(
         "Replicas diverged: in the final reads, {}, but {}. Resend values that may have been \
          lost, and use the same merge rule for replication and for puts.",
         describe(a.0, &a.1),
         describe(b.0, &b.1),
     );
-    Anomaly::new("diverged", what).with_op(a.0).with_op(b.0)
+    Anomaly::new("diverged", summary).with_op(a.0).with_op(b.0)
 }
 
-fn with(mut anomaly: Anomaly, op: u64) -> Anomaly {
+fn with_op_index(mut anomaly: Anomaly, op: u64) -> Anomaly {
     anomaly.ops.push(op);
     anomaly
 }

@@ -1,79 +1,81 @@
-//! The keys of a run: who writes them, and what is known of their clocks.
+//! The keys of a run, the clients that write them, and the clients' knowledge of their clocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::run::mv_register::{Clock, admit};
+use checker::run::mv_register::{VectorClock, insert_sibling};
 
-use crate::values::key;
+use crate::values::nth_key;
 
-/// Number of keys that only one client writes.
-const PRIVATE: usize = 3;
+/// Number of keys per client that only that client writes.
+const PRIVATE_KEY_COUNT: usize = 3;
 /// Number of keys that clients of all nodes write.
-const SHARED: usize = 3;
+const SHARED_KEY_COUNT: usize = 3;
 
-/// The names of the keys.
+/// The key names of a run: private to a client, local to a node, or shared.
 #[derive(Debug)]
-pub(super) struct Keys {
-    of_node: usize,
+pub(super) struct KeySpace {
+    keys_per_node: usize,
 }
 
-impl Keys {
-    /// At least two keys for each node, and about as many as it has clients, so that the number of
-    /// concurrent operations on a key stays small.
+impl KeySpace {
+    /// Creates a key space with about one key per client on each node, and at least two. This keeps
+    /// the number of concurrent operations on a key small.
     pub(super) fn new(clients: usize, nodes: usize) -> Self {
         Self {
-            of_node: clients.div_ceil(nodes.max(1)).max(2),
+            keys_per_node: clients.div_ceil(nodes.max(1)).max(2),
         }
     }
 
-    /// The keys of one client.
+    /// Returns the keys that only the client in `slot` uses.
     pub(super) fn private(slot: usize) -> Vec<String> {
-        (0..PRIVATE)
-            .map(|i| format!("p{slot}-{}", key(i)))
+        (0..PRIVATE_KEY_COUNT)
+            .map(|i| format!("p{slot}-{}", nth_key(i)))
             .collect()
     }
 
-    /// The keys of the clients of one node.
-    pub(super) fn of_node(&self, node: usize) -> Vec<String> {
-        (0..self.of_node)
-            .map(|i| format!("n{node}-{}", key(i)))
+    /// Returns the keys that only the clients of `node` use.
+    pub(super) fn node_local(&self, node: usize) -> Vec<String> {
+        (0..self.keys_per_node)
+            .map(|i| format!("n{node}-{}", nth_key(i)))
             .collect()
     }
 
-    /// The keys of all clients.
+    /// Returns the keys that all clients use.
     pub(super) fn shared() -> Vec<String> {
-        (0..SHARED).map(|i| format!("shared-{}", key(i))).collect()
+        (0..SHARED_KEY_COUNT)
+            .map(|i| format!("shared-{}", nth_key(i)))
+            .collect()
     }
 }
 
-/// Whether clients of several nodes write this key.
+/// Returns whether clients of several nodes write this key.
 pub(super) fn is_shared(key: &str) -> bool {
     key.starts_with("shared-")
 }
 
-/// What clients know about the clocks of one key.
+/// The clients' knowledge of the clocks of one key.
 #[derive(Debug, Default)]
 pub(super) struct KeyState {
     /// The clocks that are probably stored.
-    pub(super) stored: Vec<Clock>,
-    /// At least every clock that was ever put.
-    pub(super) top: Option<Clock>,
-    /// By slot: its own entries in the clocks that it put.
+    pub(super) stored: Vec<VectorClock>,
+    /// The join of all clocks that were sent or observed.
+    pub(super) upper_bound: Option<VectorClock>,
+    /// The numbers that each client has used for its own clock entry, keyed by slot.
     pub(super) used: BTreeMap<usize, BTreeSet<u64>>,
 }
 
 impl KeyState {
-    /// A clock is being put.
-    pub(super) fn attempt(&mut self, clock: &Clock) {
-        match &mut self.top {
+    /// Records that a write with this clock is being sent.
+    pub(super) fn record_attempt(&mut self, clock: &VectorClock) {
+        match &mut self.upper_bound {
             Some(top) => top.join(clock),
-            None => self.top = Some(clock.clone()),
+            None => self.upper_bound = Some(clock.clone()),
         }
     }
 
-    /// A clock was seen, or probably is there.
-    pub(super) fn learn(&mut self, clock: &Clock) {
-        admit(&mut self.stored, clock.clone(), |c| c);
-        self.attempt(clock);
+    /// Records a clock that was observed or is probably stored.
+    pub(super) fn record_stored(&mut self, clock: &VectorClock) {
+        insert_sibling(&mut self.stored, clock.clone(), |c| c);
+        self.record_attempt(clock);
     }
 }

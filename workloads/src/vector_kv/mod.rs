@@ -1,4 +1,5 @@
-//! `vector-kv`: a key-value store with vector clocks, in which concurrent values stay side by side.
+//! The `vector-kv` workload: a key-value store with vector clocks, which keeps concurrent values as
+//! siblings.
 
 mod clients;
 mod clocks;
@@ -11,22 +12,24 @@ mod wire;
 use checker::run::Invocation;
 use serde_json::Value;
 
-use crate::generator::NewGenerator;
-use crate::monitor::NewMonitor;
+use crate::generator::GeneratorFactory;
+use crate::monitor::MonitorFactory;
 
-/// Its monitors, by their names in workload files.
-pub(crate) const MONITORS: &[(&str, NewMonitor)] = &[
+/// The monitors of this workload, by the names that workload files use.
+pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("vector-kv/siblings", |setup| {
-        Box::new(siblings::SiblingsCheck::new(setup.nodes_read()))
+        Box::new(siblings::SiblingsCheck::new(setup.final_read_nodes()))
     }),
     ("vector-kv/convergence", |setup| {
-        Box::new(convergence::ConvergenceCheck::new(setup.nodes_read()))
+        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
     }),
 ];
 
-pub(crate) const CLIENTS: NewGenerator = |setup| Box::new(clients::Clients::new(setup));
+/// The constructor of this workload's generator.
+pub(crate) const NEW_GENERATOR: GeneratorFactory =
+    |setup| Box::new(clients::VectorKvGenerator::new(setup));
 
-/// The key of an operation.
-fn key_of(op: &Invocation) -> &str {
+/// Returns the key of an operation, or an empty string if it has none.
+fn op_key(op: &Invocation) -> &str {
     op.key.as_ref().and_then(Value::as_str).unwrap_or_default()
 }

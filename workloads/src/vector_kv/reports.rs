@@ -1,19 +1,19 @@
-//! The sentences about wrong statuses and siblings.
+//! Builds the anomalies for wrong statuses and wrong sibling lists.
 
 use std::collections::BTreeSet;
 
-use checker::run::mv_register::{Clock, Outcome};
+use checker::run::mv_register::{MvResponse, VectorClock};
 use checker::run::{Anomaly, Operation};
 
-use super::key_of;
-use super::wire::listed;
-use super::wire::{Sibling, words};
+use super::op_key;
+use super::wire::describe_outcomes;
+use super::wire::{Sibling, describe_outcome};
 
-/// What was there that a put meets, for the sentence about its status.
-pub(super) fn reason(stored: &[(u64, Clock)], clock: &Clock) -> String {
+/// Describes how the clock of a put relates to the stored clocks, to explain the expected status.
+pub(super) fn describe_relation(stored: &[(u64, VectorClock)], clock: &VectorClock) -> String {
     let newer = stored.iter().find(|(_, old)| old.dominates(clock));
-    let beside = stored.iter().find(|(_, old)| old.compare(clock).is_none());
-    match (newer, beside, stored.first()) {
+    let concurrent = stored.iter().find(|(_, old)| old.compare(clock).is_none());
+    match (newer, concurrent, stored.first()) {
         (Some((op, old)), _, _) => {
             format!(
                 "The stored clock {:?} (op {}) dominates the new one.",
@@ -35,41 +35,44 @@ pub(super) fn reason(stored: &[(u64, Clock)], clock: &Clock) -> String {
     }
 }
 
+/// Returns the anomaly for a put whose status is not among the `possible` ones.
 pub(super) fn wrong_status(
     op: &Operation,
     sibling: &Sibling,
-    answer: &Outcome,
-    possible: &BTreeSet<Outcome>,
+    actual: &MvResponse,
+    possible: &BTreeSet<MvResponse>,
     reason: &str,
 ) -> Anomaly {
-    let only_the_count = matches!(answer, Outcome::Conflict(_))
-        && possible.iter().all(|o| matches!(o, Outcome::Conflict(_)));
-    let advice = if only_the_count {
+    let is_count_wrong = matches!(actual, MvResponse::Conflict(_))
+        && possible
+            .iter()
+            .all(|o| matches!(o, MvResponse::Conflict(_)));
+    let advice = if is_count_wrong {
         "`siblings` is the number of values that the key now has, including the new one."
     } else {
         "Compare clocks entry by entry: a clock dominates another if no entry is smaller and at \
          least one is greater."
     };
-    let what = format!(
+    let summary = format!(
         "Wrong status on key {:?}: {} returned {} for the put of {sibling}, expected {}. {reason} \
          {advice}",
-        key_of(&op.invocation),
+        op_key(&op.invocation),
         op.invocation.node,
-        words(answer),
-        listed(possible),
+        describe_outcome(actual),
+        describe_outcomes(possible),
     );
-    Anomaly::new("wrong-status", what).with_op(op)
+    Anomaly::new("wrong-status", summary).with_op(op)
 }
 
-fn returned(op: &Operation) -> String {
+fn describe_get(op: &Operation) -> String {
     let node = &op.invocation.node;
     format!(
         "kv_get of key {:?} on {node} returned",
-        key_of(&op.invocation)
+        op_key(&op.invocation)
     )
 }
 
-fn list_of(list: &[Sibling]) -> String {
+fn format_siblings(list: &[Sibling]) -> String {
     let all: Vec<String> = list.iter().map(Sibling::to_string).collect();
     match all.is_empty() {
         true => "no values".to_owned(),
@@ -77,19 +80,30 @@ fn list_of(list: &[Sibling]) -> String {
     }
 }
 
-pub(super) fn unresolved(op: &Operation, list: &[Sibling], resolve: u64) -> Anomaly {
-    let what = format!(
+/// Returns the anomaly for a get that returned several siblings after operation `resolve` had
+/// resolved the key.
+pub(super) fn unresolved_conflict(op: &Operation, list: &[Sibling], resolve: u64) -> Anomaly {
+    let summary = format!(
         "Unresolved conflict: {} {}, although op {} had resolved the key with a clock that \
          dominates all others. kv_resolve must replace every value that its clock dominates.",
-        returned(op),
-        list_of(list),
+        describe_get(op),
+        format_siblings(list),
         resolve + 1,
     );
-    with(Anomaly::new("unresolved", what).with_op(op), Some(resolve))
+    with_op_index(
+        Anomaly::new("unresolved", summary).with_op(op),
+        Some(resolve),
+    )
 }
 
-pub(super) fn phantom(op: &Operation, sibling: &Sibling, wrote: Option<(u64, &Clock)>) -> Anomaly {
-    let why = wrote.map_or_else(
+/// Returns the anomaly for a sibling that was never written. `same_value` is a write of that value
+/// with another clock, if there is one.
+pub(super) fn unexpected_sibling(
+    op: &Operation,
+    sibling: &Sibling,
+    same_value: Option<(u64, &VectorClock)>,
+) -> Anomaly {
+    let reason = same_value.map_or_else(
         || "but that value was never written to that key".to_owned(),
         |(by, clock)| {
             format!(
@@ -99,77 +113,92 @@ pub(super) fn phantom(op: &Operation, sibling: &Sibling, wrote: Option<(u64, &Cl
             )
         },
     );
-    let what = format!("Unexpected sibling: {} {sibling}, {why}.", returned(op));
-    with(
-        Anomaly::new("phantom-sibling", what).with_op(op),
-        wrote.map(|(by, _)| by),
+    let summary = format!(
+        "Unexpected sibling: {} {sibling}, {reason}.",
+        describe_get(op)
+    );
+    with_op_index(
+        Anomaly::new("phantom-sibling", summary).with_op(op),
+        same_value.map(|(by, _)| by),
     )
 }
 
-pub(super) fn duplicate(op: &Operation, sibling: &Sibling) -> Anomaly {
-    let what = format!(
+/// Returns the anomaly for a get that returned a sibling more than once.
+pub(super) fn duplicate_sibling(op: &Operation, sibling: &Sibling) -> Anomaly {
+    let summary = format!(
         "Duplicate sibling: {} {sibling} more than once.",
-        returned(op)
+        describe_get(op)
     );
-    Anomaly::new("duplicate-sibling", what).with_op(op)
+    Anomaly::new("duplicate-sibling", summary).with_op(op)
 }
 
-pub(super) fn dominated(
+/// Returns the anomaly for a returned sibling that `clock`, written by operation `by`, dominates.
+pub(super) fn dominated_sibling(
     op: &Operation,
     sibling: &Sibling,
     by: Option<u64>,
-    clock: &Clock,
+    clock: &VectorClock,
 ) -> Anomaly {
-    let what = format!(
+    let summary = format!(
         "Dominated sibling: {} {sibling}, but clock {:?}{} dominates it. When you store a value, \
          remove the siblings that its clock dominates.",
-        returned(op),
+        describe_get(op),
         clock.0,
         by.map_or(String::new(), |by| format!(" (op {})", by + 1)),
     );
-    with(Anomaly::new("dominated-sibling", what).with_op(op), by)
+    with_op_index(Anomaly::new("dominated-sibling", summary).with_op(op), by)
 }
 
-pub(super) fn lost(op: &Operation, list: &[Sibling], writer: u64, clock: &Clock) -> Anomaly {
-    let what = format!(
+/// Returns the anomaly for a stored write that a get neither returned nor superseded.
+pub(super) fn lost_sibling(
+    op: &Operation,
+    list: &[Sibling],
+    writer: u64,
+    clock: &VectorClock,
+) -> Anomaly {
+    let summary = format!(
         "Lost sibling: {} {}. The value that op {} wrote with clock {:?} is missing, and no \
          returned clock dominates it. Keep concurrent values as siblings until a dominating clock \
          replaces them.",
-        returned(op),
-        list_of(list),
+        describe_get(op),
+        format_siblings(list),
         writer + 1,
         clock.0,
     );
-    with(Anomaly::new("lost-sibling", what).with_op(op), Some(writer))
+    with_op_index(
+        Anomaly::new("lost-sibling", summary).with_op(op),
+        Some(writer),
+    )
 }
 
-/// A list in which nothing is wrong by itself, but which no order explains.
-pub(super) fn no_order(
+/// Returns the anomaly for a sibling list that is plausible in isolation, but that no order of the
+/// concurrent operations produces.
+pub(super) fn not_linearizable(
     op: &Operation,
     list: &[Sibling],
     got: &BTreeSet<u64>,
-    possible: &BTreeSet<Outcome>,
+    possible: &BTreeSet<MvResponse>,
 ) -> Anomaly {
-    let lacks = possible.iter().all(|outcome| match outcome {
-        Outcome::Siblings(ops) => !ops.is_subset(got),
+    let is_missing_sibling = possible.iter().all(|outcome| match outcome {
+        MvResponse::Siblings(ops) => !ops.is_subset(got),
         _ => false,
     });
-    let kind = if lacks {
+    let kind = if is_missing_sibling {
         "lost-sibling"
     } else {
         "dominated-sibling"
     };
-    let what = format!(
+    let summary = format!(
         "Wrong siblings: {} {}, expected {}. No order of the concurrent operations gives that \
          result.",
-        returned(op),
-        list_of(list),
-        listed(possible),
+        describe_get(op),
+        format_siblings(list),
+        describe_outcomes(possible),
     );
-    Anomaly::new(kind, what).with_op(op)
+    Anomaly::new(kind, summary).with_op(op)
 }
 
-fn with(mut anomaly: Anomaly, op: Option<u64>) -> Anomaly {
+fn with_op_index(mut anomaly: Anomaly, op: Option<u64>) -> Anomaly {
     anomaly.ops.extend(op);
     anomaly
 }

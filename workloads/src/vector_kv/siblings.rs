@@ -1,59 +1,61 @@
-//! The check `siblings`: every status and every list of siblings is right for some order of the
+//! The `siblings` check: every status and sibling list must be consistent with some order of the
 //! concurrent operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::run::mv_register::{Action, Clock, MvRegister, Outcome, admit, is_possible};
-use checker::run::{Anomaly, CheckResult, Findings, Invocation, Operation};
+use checker::run::mv_register::{
+    MvRegister, MvRequest, MvResponse, VectorClock, insert_sibling, is_valid_put_response,
+};
+use checker::run::{Anomaly, AnomalyCollector, CheckResult, Invocation, Operation};
 use serde_json::Value;
 
 use super::keys::is_shared;
 use super::reports;
-use super::wire::{Sibling, outcome, returned};
+use super::wire::{Sibling, put_outcome, returned_siblings};
 use crate::monitor::Monitor;
-use crate::words::counted;
+use crate::words::pluralize;
 
-/// See the module. A key that only the clients of one node use is one register, whose answers are
-/// judged together. For a key that is used at several nodes an answer may depend on what has
+/// The monitor for the `siblings` check. A key that only one node's clients use is checked as a
+/// linearizable multi-value register. For a shared key, a response may depend on which writes have
 /// reached the node.
 #[derive(Debug, Default)]
 pub(super) struct SiblingsCheck {
     nodes: Vec<String>,
-    keys: BTreeMap<String, Key>,
-    /// By process: what was certain when its open operation began.
-    open: BTreeMap<u64, Certain>,
-    findings: Findings,
-    figures: Relations,
-    siblings_max: usize,
+    keys: BTreeMap<String, KeyHistory>,
+    /// For each process, the node's confirmed state when its pending operation was invoked.
+    pending: BTreeMap<u64, ConfirmedState>,
+    anomalies: AnomalyCollector,
+    relations: RelationCounts,
+    max_siblings: usize,
     gets: u64,
 }
 
-/// What is known about a key.
+/// The checker's state for one key.
 #[derive(Debug, Default)]
-struct Key {
+struct KeyHistory {
     register: MvRegister,
-    /// By clock, which is unique: the operation that wrote it, and its value.
-    written: BTreeMap<Clock, (u64, Value)>,
-    /// Clocks that may be on their way between nodes.
-    floating: Vec<(u64, Clock)>,
-    /// At least every clock that was ever written.
-    top: Option<Clock>,
-    /// By node: what it certainly has.
-    certain: BTreeMap<String, Certain>,
+    /// The operation index and value of each write, keyed by its unique clock.
+    written: BTreeMap<VectorClock, (u64, Value)>,
+    /// The clocks that may still be in transit between nodes, with their operation indices.
+    in_transit: Vec<(u64, VectorClock)>,
+    /// The join of the clocks of all invoked writes.
+    upper_bound: Option<VectorClock>,
+    /// The confirmed state of each node.
+    confirmed: BTreeMap<String, ConfirmedState>,
 }
 
-/// What a node certainly has, or something that dominates it.
+/// A lower bound on a node's state: the node has each of these clocks, or one that dominates it.
 #[derive(Debug, Clone, Default)]
-struct Certain {
-    /// Clocks with their operations, of which none dominates another.
-    stored: Vec<(u64, Clock)>,
-    /// The resolve after which nothing else was put, if there is one.
+struct ConfirmedState {
+    /// Pairwise concurrent clocks, with their operation indices.
+    stored: Vec<(u64, VectorClock)>,
+    /// The index of a resolve that dominates all writes, if no write has been invoked since.
     resolved: Option<u64>,
 }
 
-/// How often the clock of a put had which relation to what was there.
+/// Counts of puts by the relation of their clock to the stored clocks.
 #[derive(Debug, Default)]
-struct Relations {
+struct RelationCounts {
     first: u64,
     dominating: u64,
     dominated: u64,
@@ -68,181 +70,205 @@ impl SiblingsCheck {
         }
     }
 
-    fn on_written(&mut self, op: &Operation, sibling: &Sibling) {
+    fn on_write(&mut self, op: &Operation, sibling: &Sibling) {
         let index = op.invocation.index;
-        let before = self.open.remove(&op.invocation.process).unwrap_or_default();
-        let key = self.keys.entry(name(&op.invocation)).or_default();
+        let before = self
+            .pending
+            .remove(&op.invocation.process)
+            .unwrap_or_default();
+        let key = self.keys.entry(key_name(&op.invocation)).or_default();
         if op.invocation.f == "kv_resolve" {
             if op.is_ok() {
-                if !is_shared(&name(&op.invocation)) {
-                    // Every order allows this answer.
-                    _ = key.register.end(index, &Outcome::Resolved);
+                if !is_shared(&key_name(&op.invocation)) {
+                    // This response is valid in every order.
+                    _ = key.register.on_ok(index, &MvResponse::Resolved);
                 }
-                key.store(op, index, &sibling.clock);
-                key.note_resolve(op, &sibling.clock);
+                key.confirm(op, index, &sibling.clock);
+                key.record_resolve(op, &sibling.clock);
             } else {
-                key.give_up(op, sibling);
+                key.on_write_error(op, sibling);
             }
             return;
         }
-        let Some(answer) = outcome(op) else {
-            key.give_up(op, sibling);
+        let Some(status) = put_outcome(op) else {
+            key.on_write_error(op, sibling);
             return;
         };
-        self.figures.count(&before, &sibling.clock);
-        let possible = if is_shared(&name(&op.invocation)) {
-            key.judge_replicated(index, sibling, &answer, &before)
+        self.relations.record(&before, &sibling.clock);
+        let possible = if is_shared(&key_name(&op.invocation)) {
+            key.check_replicated_put(index, sibling, &status, &before)
         } else {
-            key.register.end(index, &answer)
+            key.register.on_ok(index, &status)
         };
-        if answer != Outcome::Rejected {
-            key.store(op, index, &sibling.clock);
+        if status != MvResponse::Rejected {
+            key.confirm(op, index, &sibling.clock);
         }
         if let Err(possible) = possible {
-            let reason = reports::reason(&before.stored, &sibling.clock);
-            self.findings.note(reports::wrong_status(
-                op, sibling, &answer, &possible, &reason,
+            let reason = reports::describe_relation(&before.stored, &sibling.clock);
+            self.anomalies.push(reports::wrong_status(
+                op, sibling, &status, &possible, &reason,
             ));
         }
     }
 
     fn on_get(&mut self, op: &Operation) {
-        let before = self.open.remove(&op.invocation.process).unwrap_or_default();
-        let key = self.keys.entry(name(&op.invocation)).or_default();
+        let before = self
+            .pending
+            .remove(&op.invocation.process)
+            .unwrap_or_default();
+        let key = self.keys.entry(key_name(&op.invocation)).or_default();
         let index = op.invocation.index;
-        let Some(siblings) = returned(op) else {
-            key.register.withdraw(index);
+        let Some(siblings) = returned_siblings(op) else {
+            key.register.on_fail(index);
             return;
         };
         self.gets += 1;
-        self.siblings_max = self.siblings_max.max(siblings.len());
-        if let Some(anomaly) = key.judge_list(op, &siblings, &before) {
-            key.register.withdraw(index);
-            self.findings.note(anomaly);
+        self.max_siblings = self.max_siblings.max(siblings.len());
+        if let Some(anomaly) = key.check_siblings(op, &siblings, &before) {
+            key.register.on_fail(index);
+            self.anomalies.push(anomaly);
             return;
         }
         let mut ops = BTreeSet::new();
         for sibling in &siblings {
-            // Every sibling has a writer, or the list would have been judged already.
+            // Every sibling has a writer, or `check_siblings` would have reported it.
             let writer = key.writer(sibling).unwrap_or(index);
             ops.insert(writer);
-            key.store(op, writer, &sibling.clock);
+            key.confirm(op, writer, &sibling.clock);
         }
-        if is_shared(&name(&op.invocation)) {
-            key.register.withdraw(index);
-        } else if let Err(possible) = key.register.end(index, &Outcome::Siblings(ops.clone())) {
-            self.findings
-                .note(reports::no_order(op, &siblings, &ops, &possible));
+        if is_shared(&key_name(&op.invocation)) {
+            key.register.on_fail(index);
+        } else if let Err(possible) = key
+            .register
+            .on_ok(index, &MvResponse::Siblings(ops.clone()))
+        {
+            self.anomalies
+                .push(reports::not_linearizable(op, &siblings, &ops, &possible));
         }
     }
 }
 
-impl Key {
-    /// The operation that wrote this sibling, with this clock.
+impl KeyHistory {
+    /// Returns the index of the operation that wrote this value with this clock.
     fn writer(&self, sibling: &Sibling) -> Option<u64> {
         let (op, value) = self.written.get(&sibling.clock)?;
         (*value == sibling.value).then_some(*op)
     }
 
-    fn begin(&mut self, op: &Invocation, sibling: &Sibling) {
+    fn start_write(&mut self, op: &Invocation, sibling: &Sibling) {
         let clock = sibling.clock.clone();
         self.written
             .insert(clock.clone(), (op.index, sibling.value.clone()));
-        if is_shared(&name(op)) {
-            self.floating.push((op.index, clock.clone()));
+        if is_shared(&key_name(op)) {
+            self.in_transit.push((op.index, clock.clone()));
         } else if op.f == "kv_put" {
-            self.register.begin(op.index, Action::Put(clock.clone()));
+            self.register
+                .on_invoke(op.index, MvRequest::Put(clock.clone()));
         } else {
             self.register
-                .begin(op.index, Action::Resolve(clock.clone()));
+                .on_invoke(op.index, MvRequest::Resolve(clock.clone()));
         }
-        match &mut self.top {
+        match &mut self.upper_bound {
             Some(top) => top.join(&clock),
-            None => self.top = Some(clock),
+            None => self.upper_bound = Some(clock),
         }
-        for certain in self.certain.values_mut() {
-            certain.resolved = None;
+        for state in self.confirmed.values_mut() {
+            state.resolved = None;
         }
     }
 
-    /// A write was not answered: it certainly did not happen, or it may.
-    fn give_up(&mut self, op: &Operation, sibling: &Sibling) {
+    /// Handles a write without a usable response. A definite failure is discarded, while an
+    /// indeterminate write may still take effect.
+    fn on_write_error(&mut self, op: &Operation, sibling: &Sibling) {
         let index = op.invocation.index;
         if op.is_fail() {
             self.written.remove(&sibling.clock);
-            self.floating.retain(|(other, _)| *other != index);
-            self.register.withdraw(index);
+            self.in_transit.retain(|(other, _)| *other != index);
+            self.register.on_fail(index);
         } else {
-            self.register.abandon(index);
+            self.register.on_info(index);
         }
     }
 
-    /// A node has shown that it has this clock or one that dominates it.
-    fn store(&mut self, op: &Operation, writer: u64, clock: &Clock) {
-        let certain = self.certain.entry(op.invocation.node.clone()).or_default();
-        admit(&mut certain.stored, (writer, clock.clone()), |(_, c)| c);
+    /// Records that the node of `op` has this clock or one that dominates it.
+    fn confirm(&mut self, op: &Operation, writer: u64, clock: &VectorClock) {
+        let state = self
+            .confirmed
+            .entry(op.invocation.node.clone())
+            .or_default();
+        insert_sibling(&mut state.stored, (writer, clock.clone()), |(_, c)| c);
     }
 
-    /// After a resolve whose clock dominates all that was ever written, nothing else is there.
-    fn note_resolve(&mut self, op: &Operation, clock: &Clock) {
-        if self.top.as_ref() == Some(clock) {
-            let certain = self.certain.entry(op.invocation.node.clone()).or_default();
-            certain.resolved = Some(op.invocation.index);
+    /// Marks the key as resolved on the node if the clock of the resolve dominates all other
+    /// writes.
+    fn record_resolve(&mut self, op: &Operation, clock: &VectorClock) {
+        if self.upper_bound.as_ref() == Some(clock) {
+            let state = self
+                .confirmed
+                .entry(op.invocation.node.clone())
+                .or_default();
+            state.resolved = Some(op.invocation.index);
         }
     }
 
-    fn judge_replicated(
+    fn check_replicated_put(
         &mut self,
         index: u64,
         sibling: &Sibling,
-        answer: &Outcome,
-        before: &Certain,
-    ) -> Result<(), BTreeSet<Outcome>> {
-        let definite: Vec<Clock> = before.stored.iter().map(|(_, c)| c.clone()).collect();
-        let others = self.floating.iter().filter(|(op, _)| *op != index);
-        let others: Vec<Clock> = others.map(|(_, c)| c.clone()).collect();
-        let is_right = |answer: &Outcome| is_possible(&sibling.clock, answer, &definite, &others);
-        if is_right(answer) {
+        status: &MvResponse,
+        before: &ConfirmedState,
+    ) -> Result<(), BTreeSet<MvResponse>> {
+        let definite: Vec<VectorClock> = before.stored.iter().map(|(_, c)| c.clone()).collect();
+        let others = self.in_transit.iter().filter(|(op, _)| *op != index);
+        let others: Vec<VectorClock> = others.map(|(_, c)| c.clone()).collect();
+        let is_valid =
+            |status: &MvResponse| is_valid_put_response(&sibling.clock, status, &definite, &others);
+        if is_valid(status) {
             return Ok(());
         }
-        let most = (definite.len() + others.len() + 1) as u64;
-        let conflicts = (2..=most.min(20)).map(Outcome::Conflict);
-        let all = [Outcome::Written, Outcome::Rejected].into_iter();
-        Err(all.chain(conflicts).filter(is_right).collect())
+        let max_siblings = (definite.len() + others.len() + 1) as u64;
+        let conflicts = (2..=max_siblings.min(20)).map(MvResponse::Conflict);
+        let all = [MvResponse::Written, MvResponse::Rejected].into_iter();
+        Err(all.chain(conflicts).filter(is_valid).collect())
     }
 
-    /// Forgets clocks that every node certainly has something newer than.
-    fn sweep(&mut self, nodes: &[String]) {
-        let certain = &self.certain;
-        let is_old = |clock: &Clock| {
+    /// Removes the in-transit clocks that a confirmed clock dominates on every node.
+    fn prune(&mut self, nodes: &[String]) {
+        let confirmed = &self.confirmed;
+        let is_old = |clock: &VectorClock| {
             nodes.iter().all(|node| {
-                let stored = certain.get(node).map(|certain| &certain.stored);
+                let stored = confirmed.get(node).map(|state| &state.stored);
                 stored.is_some_and(|stored| stored.iter().any(|(_, c)| c.dominates(clock)))
             })
         };
-        self.floating.retain(|(_, clock)| !is_old(clock));
+        self.in_transit.retain(|(_, clock)| !is_old(clock));
     }
 
-    /// What is wrong with a list of siblings, whatever the order of operations.
-    fn judge_list(&self, op: &Operation, list: &[Sibling], before: &Certain) -> Option<Anomaly> {
+    /// Returns an anomaly if a sibling list is wrong in every order of the operations.
+    fn check_siblings(
+        &self,
+        op: &Operation,
+        list: &[Sibling],
+        before: &ConfirmedState,
+    ) -> Option<Anomaly> {
         if let Some(resolve) = before.resolved.filter(|_| list.len() > 1) {
-            return Some(reports::unresolved(op, list, resolve));
+            return Some(reports::unresolved_conflict(op, list, resolve));
         }
         for (i, sibling) in list.iter().enumerate() {
             if self.writer(sibling).is_none() {
                 let mut writes = self.written.iter();
-                let wrote = writes.rfind(|(_, (_, value))| *value == sibling.value);
-                let wrote = wrote.map(|(clock, (writer, _))| (*writer, clock));
-                return Some(reports::phantom(op, sibling, wrote));
+                let same_value = writes.rfind(|(_, (_, value))| *value == sibling.value);
+                let same_value = same_value.map(|(clock, (writer, _))| (*writer, clock));
+                return Some(reports::unexpected_sibling(op, sibling, same_value));
             }
             if list[..i].contains(sibling) {
-                return Some(reports::duplicate(op, sibling));
+                return Some(reports::duplicate_sibling(op, sibling));
             }
-            let certain = before.stored.iter().map(|(op, clock)| (Some(*op), clock));
+            let confirmed = before.stored.iter().map(|(op, clock)| (Some(*op), clock));
             let listed = list.iter().map(|other| (self.writer(other), &other.clock));
-            let mut newer = certain.chain(listed);
+            let mut newer = confirmed.chain(listed);
             if let Some((by, clock)) = newer.find(|(_, c)| c.dominates(&sibling.clock)) {
-                return Some(reports::dominated(op, sibling, by, clock));
+                return Some(reports::dominated_sibling(op, sibling, by, clock));
             }
         }
         let lost = before.stored.iter().find(|(_, clock)| {
@@ -253,12 +279,12 @@ impl Key {
             };
             !list.iter().any(covers)
         });
-        lost.map(|(writer, clock)| reports::lost(op, list, *writer, clock))
+        lost.map(|(writer, clock)| reports::lost_sibling(op, list, *writer, clock))
     }
 }
 
-impl Relations {
-    fn count(&mut self, before: &Certain, clock: &Clock) {
+impl RelationCounts {
+    fn record(&mut self, before: &ConfirmedState, clock: &VectorClock) {
         let mut stored = before
             .stored
             .iter()
@@ -279,8 +305,8 @@ impl Relations {
     }
 }
 
-fn name(op: &Invocation) -> String {
-    super::key_of(op).to_owned()
+fn key_name(op: &Invocation) -> String {
+    super::op_key(op).to_owned()
 }
 
 impl Monitor for SiblingsCheck {
@@ -289,62 +315,62 @@ impl Monitor for SiblingsCheck {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        let key = self.keys.entry(name(op)).or_default();
-        let certain = key.certain.get(&op.node).cloned().unwrap_or_default();
-        self.open.insert(op.process, certain);
-        match Sibling::of(&op.value) {
+        let key = self.keys.entry(key_name(op)).or_default();
+        let state = key.confirmed.get(&op.node).cloned().unwrap_or_default();
+        self.pending.insert(op.process, state);
+        match Sibling::from_value(&op.value) {
             Some(sibling) if op.f != "kv_get" => {
-                key.begin(op, &sibling);
-                if key.floating.len().is_multiple_of(256) {
-                    key.sweep(&self.nodes);
+                key.start_write(op, &sibling);
+                if key.in_transit.len().is_multiple_of(256) {
+                    key.prune(&self.nodes);
                 }
             }
-            _ => key.register.begin(op.index, Action::Get),
+            _ => key.register.on_invoke(op.index, MvRequest::Get),
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        match Sibling::of(&op.invocation.value) {
-            Some(sibling) if op.invocation.f != "kv_get" => self.on_written(op, &sibling),
+        match Sibling::from_value(&op.invocation.value) {
+            Some(sibling) if op.invocation.f != "kv_get" => self.on_write(op, &sibling),
             _ => self.on_get(op),
         }
     }
 
     fn is_violated(&self) -> bool {
-        !self.findings.is_empty()
+        !self.anomalies.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {
         let undecided = self.keys.values().filter(|key| key.register.is_undecided());
         let undecided = undecided.count();
-        let findings = std::mem::take(&mut self.findings);
-        let puts = self.figures.total();
-        let result = if findings.is_empty() && undecided > 0 {
-            let what = format!(
+        let anomalies = std::mem::take(&mut self.anomalies);
+        let puts = self.relations.total();
+        let result = if anomalies.is_empty() && undecided > 0 {
+            let summary = format!(
                 "Could not check {}: too many concurrent operations to try every order.",
-                counted(undecided, "key")
+                pluralize(undecided, "key")
             );
-            CheckResult::unknown(self.name(), what)
+            CheckResult::unknown(self.name(), summary)
         } else {
-            let otherwise = format!(
+            let pass_summary = format!(
                 "Every status and sibling list was consistent with some order of the concurrent \
                  operations ({}, {}).",
-                counted(puts, "put"),
-                counted(self.gets, "get")
+                pluralize(puts, "put"),
+                pluralize(self.gets, "get")
             );
-            findings.into_result(self.name(), &otherwise)
+            anomalies.into_result(self.name(), &pass_summary)
         };
         result
-            .if_tested(puts, "no kv_put succeeded")
-            .with_figure("puts_first", self.figures.first)
-            .with_figure("puts_dominating", self.figures.dominating)
-            .with_figure("puts_dominated", self.figures.dominated)
-            .with_figure("puts_concurrent", self.figures.concurrent)
-            .with_figure("siblings_max", self.siblings_max)
+            .require_coverage(puts, "no kv_put succeeded")
+            .with_stat("puts_first", self.relations.first)
+            .with_stat("puts_dominating", self.relations.dominating)
+            .with_stat("puts_dominated", self.relations.dominated)
+            .with_stat("puts_concurrent", self.relations.concurrent)
+            .with_stat("siblings_max", self.max_siblings)
     }
 }
 
-impl Relations {
+impl RelationCounts {
     fn total(&self) -> u64 {
         self.first + self.dominating + self.dominated + self.concurrent
     }

@@ -1,35 +1,35 @@
-//! Puts and siblings as they stand in messages and in the history.
+//! The JSON representation of siblings and put results, in messages and in the history.
 
 use std::collections::BTreeSet;
 
 use checker::run::Operation;
-use checker::run::mv_register::{Clock, Outcome};
+use checker::run::mv_register::{MvResponse, VectorClock};
 use protocol::number;
 use serde_json::{Value, json};
 
-/// Codes of an error that says nothing about the clock: the node does not serve the request, or
-/// what became of it is unknown.
-const NO_REJECTION: &[i64] = &[0, 1, 10, 11, 13];
+/// The error codes that do not reject a clock, because the node did not serve the request or its
+/// outcome is unknown.
+const NON_REJECTION_CODES: &[i64] = &[0, 1, 10, 11, 13];
 
 /// A value and its clock, as a client puts it or a node returns it.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Sibling {
     pub(super) value: Value,
-    pub(super) clock: Clock,
+    pub(super) clock: VectorClock,
 }
 
 impl Sibling {
-    /// Reads `{"value": ..., "clock": [...]}`.
-    pub(super) fn of(value: &Value) -> Option<Self> {
+    /// Parses `{"value": ..., "clock": [...]}`.
+    pub(super) fn from_value(value: &Value) -> Option<Self> {
         let entries = value.get("clock")?.as_array()?;
-        let entries: Option<Vec<u64>> = entries.iter().map(number::whole).collect();
+        let entries: Option<Vec<u64>> = entries.iter().map(number::to_u64).collect();
         Some(Self {
             value: value.get("value")?.clone(),
-            clock: Clock(entries?),
+            clock: VectorClock(entries?),
         })
     }
 
-    /// As it stands in the history.
+    /// Returns the JSON representation used in the history.
     pub(super) fn to_value(&self) -> Value {
         json!({"value": self.value, "clock": self.clock.0})
     }
@@ -41,57 +41,58 @@ impl std::fmt::Display for Sibling {
     }
 }
 
-/// The siblings that a get returned, also none for a key that does not exist; `None` if it was not
-/// answered.
-pub(super) fn returned(op: &Operation) -> Option<Vec<Sibling>> {
+/// Returns the siblings that a get returned, which are empty if the key does not exist. Returns
+/// `None` if the get failed.
+pub(super) fn returned_siblings(op: &Operation) -> Option<Vec<Sibling>> {
     let code = op.completion.error.as_ref().and_then(|error| error.code);
     if op.is_ok() {
         let values = op.completion.value.as_array()?;
-        return Some(values.iter().filter_map(Sibling::of).collect());
+        return Some(values.iter().filter_map(Sibling::from_value).collect());
     }
     (code == Some(20)).then(Vec::new)
 }
 
-/// Whether an error with this code says that a put is stale.
-pub(super) fn says_rejected(code: i64) -> bool {
-    !NO_REJECTION.contains(&code)
+/// Returns whether an error with this code rejects a put as stale.
+pub(super) fn is_rejection_code(code: i64) -> bool {
+    !NON_REJECTION_CODES.contains(&code)
 }
 
-/// What a put was answered, in whatever words; `None` if it was not.
-pub(super) fn outcome(op: &Operation) -> Option<Outcome> {
+/// Returns the outcome of a put, treating all forms of rejection alike. Returns `None` if it got no
+/// usable response.
+pub(super) fn put_outcome(op: &Operation) -> Option<MvResponse> {
     if op.is_fail() {
         let code = op.completion.error.as_ref()?.code?;
-        return says_rejected(code).then_some(Outcome::Rejected);
+        return is_rejection_code(code).then_some(MvResponse::Rejected);
     }
     let status = op.completion.value.get("status").filter(|_| op.is_ok())?;
     match status.as_str()? {
-        "written" => Some(Outcome::Written),
+        "written" => Some(MvResponse::Written),
         "conflict" => {
             let siblings = op.completion.value.get("siblings");
-            siblings.and_then(number::whole).map(Outcome::Conflict)
+            siblings.and_then(number::to_u64).map(MvResponse::Conflict)
         }
-        _ => Some(Outcome::Rejected),
+        _ => Some(MvResponse::Rejected),
     }
 }
 
-/// An outcome as a sentence has it.
-pub(super) fn words(outcome: &Outcome) -> String {
+/// Describes an outcome for use in a message.
+pub(super) fn describe_outcome(outcome: &MvResponse) -> String {
     match outcome {
-        Outcome::Written => "written".to_owned(),
-        Outcome::Conflict(1) => "conflict with 1 sibling".to_owned(),
-        Outcome::Conflict(n) => format!("conflict with {n} siblings"),
-        Outcome::Rejected => "a rejection".to_owned(),
-        Outcome::Resolved => "resolved".to_owned(),
-        Outcome::Siblings(ops) if ops.is_empty() => "no values".to_owned(),
-        Outcome::Siblings(ops) => {
+        MvResponse::Written => "written".to_owned(),
+        MvResponse::Conflict(1) => "conflict with 1 sibling".to_owned(),
+        MvResponse::Conflict(n) => format!("conflict with {n} siblings"),
+        MvResponse::Rejected => "a rejection".to_owned(),
+        MvResponse::Resolved => "resolved".to_owned(),
+        MvResponse::Siblings(ops) if ops.is_empty() => "no values".to_owned(),
+        MvResponse::Siblings(ops) => {
             let ops: Vec<String> = ops.iter().map(|op| format!("op {}", op + 1)).collect();
-            format!("the siblings written by {}", checker::listed(&ops))
+            format!("the siblings written by {}", checker::format_list(&ops))
         }
     }
 }
 
-/// Possible answers as a sentence has them.
-pub(super) fn listed(possible: &BTreeSet<Outcome>) -> String {
-    let words: Vec<String> = possible.iter().map(words).collect();
-    words.join(" or ")
+/// Describes a set of possible outcomes, joined with "or".
+pub(super) fn describe_outcomes(possible: &BTreeSet<MvResponse>) -> String {
+    let descriptions: Vec<String> = possible.iter().map(describe_outcome).collect();
+    descriptions.join(" or ")
 }

@@ -6,14 +6,15 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::operations::{OpDef, Operations};
-use crate::options::unknown;
-use crate::toml_file::At;
+use crate::options::unknown_name_message;
+use crate::toml_file::TableCursor;
 use crate::workload::{AvailabilityRule, TXN_CONFLICT};
 
-/// Default share of the requests of each kind that a node must complete.
-const THRESHOLD: f64 = 0.9;
-/// The same for a workload that promises availability under faults, and so has no leader changes.
-const THRESHOLD_UNDER_FAULTS: f64 = 0.99;
+/// Default fraction of the requests of each kind that a node must complete.
+const DEFAULT_THRESHOLD: f64 = 0.9;
+/// Default fraction for a workload that must stay available under faults. It is higher because such
+/// a workload has no leader changes.
+const DEFAULT_THRESHOLD_UNDER_FAULTS: f64 = 0.99;
 
 /// The availability requirement: which requests nodes must complete.
 #[derive(Default, Deserialize, JsonSchema)]
@@ -29,11 +30,15 @@ pub(super) struct RawAvailability {
 }
 
 impl RawAvailability {
-    /// Returns `base` with the keys that the file sets.
-    pub(super) fn apply(&self, at: &mut At<'_, '_>, base: &AvailabilityRule) -> AvailabilityRule {
+    /// Returns `base`, overridden by the keys that the file sets.
+    pub(super) fn apply(
+        &self,
+        at: &mut TableCursor<'_, '_>,
+        base: &AvailabilityRule,
+    ) -> AvailabilityRule {
         let mut rule = base.clone();
-        if self.under_faults == Some(true) && rule.threshold == THRESHOLD {
-            rule.threshold = THRESHOLD_UNDER_FAULTS;
+        if self.under_faults == Some(true) && rule.threshold == DEFAULT_THRESHOLD {
+            rule.threshold = DEFAULT_THRESHOLD_UNDER_FAULTS;
         }
         rule.under_faults = self.under_faults.unwrap_or(rule.under_faults);
         rule.threshold = self.threshold.unwrap_or(rule.threshold);
@@ -46,7 +51,7 @@ impl RawAvailability {
         for kind in given.keys() {
             if !rule.refusals.contains_key(kind.as_str()) {
                 let known = rule.refusals.keys().copied();
-                at.error("refusals", unknown("operation", kind, known));
+                at.error("refusals", unknown_name_message("operation", kind, known));
             }
         }
         rule
@@ -57,7 +62,7 @@ impl RawAvailability {
 pub(super) fn default_rule(operations: &Operations) -> AvailabilityRule {
     let ops = operations.ops.iter();
     AvailabilityRule {
-        threshold: THRESHOLD,
+        threshold: DEFAULT_THRESHOLD,
         under_faults: false,
         refusals: ops.map(|op| (op.f, default_refusals(op))).collect(),
     }

@@ -1,17 +1,17 @@
-//! The checks of a workload file: guarantees, monitors in Rust, and rules.
+//! Builds the checks of a workload file: guarantees, built-in monitors and message rules.
 
 use checker::{Guarantee, Level, ModelKind};
 
 use super::written::WorkloadFile;
 use crate::operations::Operations;
-use crate::options::unknown;
-use crate::rules::{Rule, allowed};
-use crate::toml_file::{At, TomlFile, prose};
-use crate::workload::{CheckDef, Guaranteed, Judge};
+use crate::options::unknown_name_message;
+use crate::rules::{Rule, parse_allowlist_rule};
+use crate::toml_file::{TableCursor, TomlFile, leak_unwrapped};
+use crate::workload::{CheckDef, CheckKind, GuaranteeSpec};
 use crate::{anti_entropy, echo, kafka, lin_tso, lww_kv, unique_ids, vector_kv};
 
-/// The checks that runs of every workload can have.
-pub(super) const COMMON: [&str; 6] = [
+/// The names of the checks that are available for every workload.
+pub(super) const COMMON_CHECKS: [&str; 6] = [
     "protocol",
     "crash",
     "progress",
@@ -20,48 +20,52 @@ pub(super) const COMMON: [&str; 6] = [
     "limits",
 ];
 
-/// A check for each model that the operations have, and those that `[check.NAME]` names.
-pub(super) fn of_operations(
+/// Returns a guarantee check for each model of the operations, followed by the monitors of the
+/// `[check.NAME]` tables.
+pub(super) fn build_checks(
     file: &mut TomlFile<'_>,
-    written: &WorkloadFile,
+    raw: &WorkloadFile,
     operations: &Operations,
 ) -> Vec<CheckDef> {
-    let (head, mut checks) = (&written.workload, Vec::new());
-    if head.level.is_some() && operations.models().is_empty() && !file.has_errors() {
+    let (header, mut checks) = (&raw.workload, Vec::new());
+    if header.level.is_some() && operations.models().is_empty() && !file.has_errors() {
         let error = "`level` requires a model, such as model = \"kv\"";
-        file.at("workload").error("level", error);
+        file.cursor("workload").error("level", error);
     }
-    let counts =
+    let is_semaphore =
         |model: &ModelKind| matches!(model, ModelKind::Semaphore | ModelKind::CountingSemaphore);
-    if head.permits.is_some() && !operations.models().iter().any(counts) && !file.has_errors() {
+    if header.permits.is_some()
+        && !operations.models().iter().any(is_semaphore)
+        && !file.has_errors()
+    {
         let error = "`permits` applies only to semaphores: for other limits, use a rule with \
                      `at_most`";
-        file.at("workload").error("permits", error);
+        file.cursor("workload").error("permits", error);
     }
     for model in operations.models() {
-        let level = level(&mut file.at("workload"), head.level.as_deref(), model);
+        let level = parse_level(&mut file.cursor("workload"), header.level.as_deref(), model);
         let ops = operations.ops.iter().filter(|op| op.model == Some(model));
         checks.push(CheckDef {
-            name: model.word(),
-            doc: prose(&format!("The {} is {}.", model.word(), level.adjective())),
-            judge: Judge::Guarantee(Guaranteed {
+            name: model.as_str(),
+            doc: leak_unwrapped(&format!("The {} is {}.", model.as_str(), level.adjective())),
+            kind: CheckKind::Guarantee(GuaranteeSpec {
                 guarantee: Guarantee { model, level },
                 functions: ops
-                    .filter_map(|op| Some((op.f, op.function?.judged_as(op.f))))
+                    .filter_map(|op| Some((op.f, op.function?.checker_name(op.f))))
                     .collect(),
-                initial: head.initial.clone(),
-                permits: head.permits.unwrap_or(1),
+                initial: header.initial.clone(),
+                permits: header.permits.unwrap_or(1),
             }),
         });
     }
-    add_named(file, written, &mut checks);
+    apply_check_tables(file, raw, &mut checks);
     checks
 }
 
-/// Adds the monitors that `[check.NAME]` names, and renames the checks of models.
-pub(super) fn add_named(
+/// Applies the `[check.NAME]` tables, each of which adds a monitor or renames the check of a model.
+pub(super) fn apply_check_tables(
     file: &mut TomlFile<'_>,
-    written: &WorkloadFile,
+    raw: &WorkloadFile,
     checks: &mut Vec<CheckDef>,
 ) {
     let models: Vec<(&str, usize)> = checks.iter().map(|check| check.name).zip(0..).collect();
@@ -77,20 +81,20 @@ pub(super) fn add_named(
         crate::cas::MONITORS,
         crate::exercises::MONITORS,
     ];
-    for (name, check) in file.in_order("check", &written.check) {
-        let at = &mut file.at(&format!("check.{name}"));
-        let (name, doc) = (prose(name), prose(&check.doc));
+    for (name, check) in file.tables_in_order("check", &raw.check) {
+        let at = &mut file.cursor(&format!("check.{name}"));
+        let (name, doc) = (leak_unwrapped(name), leak_unwrapped(&check.doc));
         match (&check.model, &check.monitor) {
             (Some(model), None) => {
-                if let Some(number) = at.choose("model", model, &models) {
-                    (checks[number].name, checks[number].doc) = (name, doc);
+                if let Some(index) = at.lookup("model", model, &models) {
+                    (checks[index].name, checks[index].doc) = (name, doc);
                 }
             }
             (None, Some(monitor)) => {
-                let judge = at
-                    .choose("monitor", monitor, &monitors.concat())
-                    .map(Judge::Monitor);
-                checks.extend(judge.map(|judge| CheckDef { name, doc, judge }));
+                let kind = at
+                    .lookup("monitor", monitor, &monitors.concat())
+                    .map(CheckKind::Monitor);
+                checks.extend(kind.map(|kind| CheckDef { name, doc, kind }));
             }
             _ => at.error(
                 "",
@@ -100,25 +104,30 @@ pub(super) fn add_named(
     }
 }
 
-/// The level that is promised of a model.
-fn level(at: &mut At<'_, '_>, word: Option<&str>, model: ModelKind) -> Level {
+/// Parses the consistency level for `model`. Reports an error and returns the default level if it
+/// is missing or unsupported.
+fn parse_level(at: &mut TableCursor<'_, '_>, name: Option<&str>, model: ModelKind) -> Level {
     let known = match model {
-        // Nodes choose the versions of writes, which a linearization needs at their invocations.
+        // Nodes choose the version of each write, but a linearizability check would need to know it
+        // at the invocation.
         ModelKind::LwwRegister | ModelKind::MvRegister => &[Level::Eventual][..],
-        _ => Guarantee::levels(model),
+        _ => Guarantee::supported_levels(model),
     };
-    let (words, model) = (known.iter().map(|level| level.word()), model.word());
-    match (word, known.iter().find(|level| Some(level.word()) == word)) {
+    let (names, model) = (known.iter().map(|level| level.as_str()), model.as_str());
+    match (
+        name,
+        known.iter().find(|level| Some(level.as_str()) == name),
+    ) {
         (_, Some(level)) => return *level,
-        (Some(word), _) => at.error(
+        (Some(name), _) => at.error(
             "level",
-            unknown(&format!("{model} consistency level"), word, words),
+            unknown_name_message(&format!("{model} consistency level"), name, names),
         ),
         (None, _) => {
             let error = format!(
                 "missing key `level`: set it to the weakest consistency level that a correct \
                  {model} must provide ({})",
-                words.collect::<Vec<_>>().join(", ")
+                names.collect::<Vec<_>>().join(", ")
             );
             at.error("model", error);
         }
@@ -126,31 +135,27 @@ fn level(at: &mut At<'_, '_>, word: Option<&str>, model: ModelKind) -> Level {
     Level::default()
 }
 
-/// Adds the rules of a file.
-pub(super) fn add_rules(
-    file: &mut TomlFile<'_>,
-    written: &WorkloadFile,
-    checks: &mut Vec<CheckDef>,
-) {
+/// Adds a check for `between_nodes` and for each `[rule.NAME]` table.
+pub(super) fn add_rules(file: &mut TomlFile<'_>, raw: &WorkloadFile, checks: &mut Vec<CheckDef>) {
     let check = |name: &str, rule: Rule| CheckDef {
-        name: prose(name),
-        doc: prose(&format!("{}.", rule.title)),
-        judge: Judge::Rule(Box::leak(Box::new(rule))),
+        name: leak_unwrapped(name),
+        doc: leak_unwrapped(&format!("{}.", rule.title)),
+        kind: CheckKind::Rule(Box::leak(Box::new(rule))),
     };
-    if let Some(messages) = &written.workload.between_nodes {
+    if let Some(messages) = &raw.workload.between_nodes {
         checks.push(check(
             "messages",
-            allowed(&mut file.at("workload"), "between_nodes", messages),
+            parse_allowlist_rule(&mut file.cursor("workload"), "between_nodes", messages),
         ));
     }
-    for (name, rule) in file.in_order("rule", &written.rule) {
-        let at = &mut file.at(&format!("rule.{name}"));
-        if COMMON.contains(&name) || checks.iter().any(|check| check.name == name) {
+    for (name, rule) in file.tables_in_order("rule", &raw.rule) {
+        let at = &mut file.cursor(&format!("rule.{name}"));
+        if COMMON_CHECKS.contains(&name) || checks.iter().any(|check| check.name == name) {
             at.error(
                 "",
                 format!("a check named `{name}` already exists: rename this rule"),
             );
         }
-        checks.extend(rule.read(at, name).map(|rule| check(name, rule)));
+        checks.extend(rule.parse(at, name).map(|rule| check(name, rule)));
     }
 }

@@ -1,4 +1,4 @@
-//! Reads workload files: exercises in TOML, those of teachers and those of Splitbrain alike.
+//! Parses workload files. Built-in and user-defined workloads use the same TOML format.
 //!
 //! ```text
 //! my.toml ─┬─► [op.*]        operations: requests, and what answers mean
@@ -15,73 +15,89 @@ pub(crate) mod written;
 
 use serde_json::Value;
 
-use crate::generator::NewGenerator;
+use crate::generator::GeneratorFactory;
 use crate::operations::Operations;
 use crate::options::{Concurrency, RunOptions};
-use crate::toml_file::{FileErrors, TomlFile, prose, schema_of};
+use crate::toml_file::{FileErrors, TomlFile, leak_unwrapped, strict_schema};
 use crate::variant::{self, VariantTables};
 use crate::workload::{Bug, Workload};
 use crate::{anti_entropy, kafka, lww_kv, txn, vector_kv};
 use written::WorkloadFile;
 
-/// Finds a workload by its name or file; the error says which there are, or what is wrong with it.
-pub type Find<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
+/// A function that resolves a workload by name or path. Its error lists the known workloads or
+/// describes the problems in the file.
+pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
 
-/// Clients in Rust, by their names in files.
-const CLIENTS: [(&str, NewGenerator); 4] = [
-    ("kafka", kafka::CLIENTS),
-    ("lww-kv", lww_kv::CLIENTS),
-    ("vector-kv", vector_kv::CLIENTS),
-    ("anti-entropy", anti_entropy::CLIENTS),
+/// The generators that are written in Rust, by the names that the `clients` key uses.
+const CUSTOM_GENERATORS: [(&str, GeneratorFactory); 4] = [
+    ("kafka", kafka::GENERATOR),
+    ("lww-kv", lww_kv::GENERATOR),
+    ("vector-kv", vector_kv::NEW_GENERATOR),
+    ("anti-entropy", anti_entropy::GENERATOR),
 ];
 
-/// Whether a text is a workload file, and neither a suite nor a scenario.
+/// Returns whether `text` is a workload file, rather than a suite or a scenario.
 #[must_use]
-pub fn is_workload(text: &str) -> bool {
+pub fn is_workload_file(text: &str) -> bool {
     let (sections, _) = toml::de::DeTable::parse_recoverable(text);
     let has = |name: &str| sections.get_ref().contains_key(name);
     (has("workload") || has("op")) && !["suite", "scenario", "process"].into_iter().any(has)
 }
 
-/// The JSON Schema of workload files, for editors.
+/// Returns the JSON Schema of workload files, for use in editors.
 #[must_use]
 pub fn schema() -> Value {
-    schema_of::<WorkloadFile>()
+    strict_schema::<WorkloadFile>()
 }
 
-/// Reads a file; `find` has the workloads that it may extend.
-pub(crate) fn read(name: &str, text: &str, find: Find<'_>) -> Result<Workload, FileErrors> {
-    TomlFile::read(text, |file, written: WorkloadFile| {
-        let head = &written.workload;
-        let base = head
+/// Parses and validates a workload file. `find` resolves the workload that it extends, if any.
+///
+/// # Errors
+///
+/// Returns all errors in the file, in line order.
+pub(crate) fn parse(
+    name: &str,
+    text: &str,
+    find: WorkloadResolver<'_>,
+) -> Result<Workload, FileErrors> {
+    TomlFile::parse(text, |file, raw: WorkloadFile| {
+        let header = &raw.workload;
+        let base = header
             .extends
             .as_ref()
-            .and_then(|base| extended(file, base, find));
+            .and_then(|base| resolve_base(file, base, find));
         let mut workload = match base {
-            Some(base) => extension(file, base, &written),
-            None => own(file, name, &written),
+            Some(base) => extend_base(file, base, &raw),
+            None => build_standalone(file, name, &raw),
         };
-        workload.name = prose(name);
+        workload.name = leak_unwrapped(name);
         workload.text = text.to_owned().leak();
-        workload.title = head.title.as_deref().map_or(workload.title, prose);
-        workload.doc = head.doc.as_deref().map_or(workload.doc, prose);
-        checks::add_rules(file, &written, &mut workload.checks);
-        workload.availability = written
+        workload.title = header
+            .title
+            .as_deref()
+            .map_or(workload.title, leak_unwrapped);
+        workload.doc = header.doc.as_deref().map_or(workload.doc, leak_unwrapped);
+        checks::add_rules(file, &raw, &mut workload.checks);
+        workload.availability = raw
             .availability
-            .apply(&mut file.at("availability"), &workload.availability);
-        workload.options = written
+            .apply(&mut file.cursor("availability"), &workload.availability);
+        workload.options = raw
             .options
             .clone()
-            .read(&mut file.at("options"), &workload.options);
-        for (name, bug) in file.in_order("bug", &written.bug) {
+            .resolve(&mut file.cursor("options"), &workload.options);
+        for (name, bug) in file.tables_in_order("bug", &raw.bug) {
             let fails = bug
                 .fails
                 .clone()
-                .filter(|check| !checks::COMMON.contains(&check.as_str()));
-            if let Err(error) = workload.has_checks(fails.as_slice()) {
-                file.at(&format!("bug.{name}")).error("fails", error);
+                .filter(|check| !checks::COMMON_CHECKS.contains(&check.as_str()));
+            if let Err(error) = workload.validate_check_names(fails.as_slice()) {
+                file.cursor(&format!("bug.{name}")).error("fails", error);
             }
-            let (node, name, doc) = (workload.name, prose(name), prose(&bug.doc).to_owned());
+            let (node, name, doc) = (
+                workload.name,
+                leak_unwrapped(name),
+                leak_unwrapped(&bug.doc).to_owned(),
+            );
             workload.bugs.push(Bug {
                 node,
                 name,
@@ -89,72 +105,82 @@ pub(crate) fn read(name: &str, text: &str, find: Find<'_>) -> Result<Workload, F
                 ..bug.clone()
             });
         }
-        requirements::add(file, &written, &mut workload);
+        requirements::add_requirements(file, &raw, &mut workload);
         let bugs: Vec<&str> = workload.bugs.iter().map(|bug| bug.name).collect();
-        workload.variants = variant::read(file, written.variant.clone(), &bugs, &[]);
+        workload.variants = variant::resolve(file, raw.variant.clone(), &bugs, &[]);
         if workload.is_http() {
-            check_http(file, &workload);
+            validate_http(file, &workload);
         }
         workload
     })
 }
 
-/// The workload that a file adds rules and options to.
-fn extended(file: &mut TomlFile<'_>, base: &str, find: Find<'_>) -> Option<&'static Workload> {
+/// Returns the workload that the file extends. Reports an error for each key that an extension
+/// cannot override.
+fn resolve_base(
+    file: &mut TomlFile<'_>,
+    base: &str,
+    find: WorkloadResolver<'_>,
+) -> Option<&'static Workload> {
     let fixed = [
         "model", "level", "initial", "permits", "init", "setup", "clients",
     ];
     for (table, keys) in [("", &["op", "draw"][..]), ("workload", &fixed)] {
         for key in keys {
-            if file.at(table).has(key) {
+            if file.cursor(table).contains_key(key) {
                 let error = format!(
                     "cannot override `{key}` of {base}: `extends` can only add rules and options. \
                      To change it, edit a copy of the output of `splitbrain explain {base} \
                      --file`"
                 );
-                file.at(table).error(key, error);
+                file.cursor(table).error(key, error);
             }
         }
     }
     find(base)
-        .map_err(|error| file.at("workload").error("extends", error))
+        .map_err(|error| file.cursor("workload").error("extends", error))
         .ok()
 }
 
-/// A workload with the monitors of a file that extends it. They come first, because they find the
-/// causes of what its checks find. A file that lists bugs has a program of its own.
-fn extension(file: &mut TomlFile<'_>, base: &Workload, written: &WorkloadFile) -> Workload {
+/// Returns a copy of `base` with the monitors of the extending file. These come first, because they
+/// find the causes of the failures that the base checks report. A file that lists bugs has its own
+/// reference program, so it does not inherit any.
+fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> Workload {
     let mut workload = base.clone();
     let mut monitors = Vec::new();
-    checks::add_named(file, written, &mut monitors);
+    checks::apply_check_tables(file, raw, &mut monitors);
     workload.checks.splice(..0, monitors);
-    workload.bugs.retain(|_| written.bug.is_empty());
+    workload.bugs.retain(|_| raw.bug.is_empty());
     workload
 }
 
-/// The operations and guarantees of a file that extends nothing.
-fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload {
-    let head = &written.workload;
-    let operations = Operations::read(file, &head.common, &written.op, &written.draw);
-    let clients = head.clients.as_ref();
-    let clients = clients.and_then(|name| file.at("workload").choose("clients", name, &CLIENTS));
-    let transactions = operations.models().into_iter().find_map(txn::clients_of);
-    let is_changed = ["invoke", "ok", "fail", "info"].map(|key| file.at("op.txn").has(key));
+/// Builds a workload from the operations and guarantees of a file that has no `extends`.
+fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> Workload {
+    let header = &raw.workload;
+    let operations = Operations::parse(file, &header.common, &raw.op, &raw.draw);
+    let clients = header.clients.as_ref();
+    let clients = clients.and_then(|name| {
+        file.cursor("workload")
+            .lookup("clients", name, &CUSTOM_GENERATORS)
+    });
+    let transactions = operations.models().into_iter().find_map(txn::generator_for);
+    let is_changed =
+        ["invoke", "ok", "fail", "info"].map(|key| file.cursor("op.txn").contains_key(key));
     if transactions.is_some()
-        && (written.op.keys().any(|name| name != "txn") || is_changed.contains(&true))
+        && (raw.op.keys().any(|name| name != "txn") || is_changed.contains(&true))
     {
         let error = "transaction models support only Maelstrom's `txn` messages: remove the \
                      [op.NAME] tables";
-        file.at("workload").error("model", error);
+        file.cursor("workload").error("model", error);
     }
     Workload {
         name: "",
         text: "",
-        title: prose(name),
+        title: leak_unwrapped(name),
         doc: "",
-        // Requests meet each other often, also where there is one node.
+        // Use enough clients that requests often overlap, even with a single node.
         options: RunOptions {
-            concurrency: match operations.players.len() {
+            concurrency: match operations.peer_clients.len() {
                 0 => Concurrency::PerNode(2),
                 players => Concurrency::Total(players + 1),
             },
@@ -162,19 +188,19 @@ fn own(file: &mut TomlFile<'_>, name: &str, written: &WorkloadFile) -> Workload 
             time_limit: 10.0,
             ..RunOptions::default()
         },
-        checks: checks::of_operations(file, written, &operations),
+        checks: checks::build_checks(file, raw, &operations),
         bugs: Vec::new(),
         requirements: Vec::new(),
         variants: VariantTables::new(),
         availability: availability::default_rule(&operations),
         base: None,
         operations: Box::leak(Box::new(operations)),
-        clients: clients.or(transactions),
+        custom_generator: clients.or(transactions),
     }
 }
 
-/// Clients of clusters write and read registers, and nothing else.
-fn check_http(file: &mut TomlFile<'_>, workload: &Workload) {
+/// Validates an HTTP workload. Cluster clients can only read and write registers.
+fn validate_http(file: &mut TomlFile<'_>, workload: &Workload) {
     let ops = &workload.operations.ops;
     let has = |f| {
         let mut registers = ops
@@ -182,10 +208,10 @@ fn check_http(file: &mut TomlFile<'_>, workload: &Workload) {
             .filter(|op| op.model.is_some_and(|model| model.has_levels()));
         registers.any(|op| op.f == f && op.exchange.is_http() && op.has_key())
     };
-    if !(has("write") && has("read") && ops.len() == 2) || file.at("").has("rule") {
+    if !(has("write") && has("read") && ops.len() == 2) || file.cursor("").contains_key("rule") {
         let error = "an HTTP workload must use model = \"register\" and cannot have rules. It \
             needs an [op.write] and an [op.read], each with a `path` and a {key}";
-        file.at(&format!("op.{}", ops[0].name))
+        file.cursor(&format!("op.{}", ops[0].name))
             .error("invoke", error);
     }
 }

@@ -1,13 +1,13 @@
-//! Files as people write them, and what they are told.
+//! Tests for parsing workload files and for the errors in invalid ones.
 
 use checker::{Guarantee, Level, ModelKind};
 use serde_json::json;
 
 use super::*;
 use crate::registry::{load_workload, workload_by_name, workload_names};
-use crate::workload::Judge;
+use crate::workload::CheckKind;
 
-/// The errors of a file, without the quoted lines.
+/// Returns the error messages for a file, without the quoted source lines.
 fn errors(text: &str) -> Vec<String> {
     let errors = load_workload("my.toml", text)
         .err()
@@ -19,8 +19,8 @@ const KV: &str = "[workload]\nmodel = 'kv'\nlevel = 'linearizable'\n";
 const COUNTER: &str = "[workload]\nmodel = 'counter'\nlevel = 'eventual'\n";
 
 #[test]
-fn three_lines_are_a_workload_of_maelstrom() {
-    let workload = load_workload("kv.toml", KV).expect("a workload");
+fn minimal_file_uses_maelstrom_messages() {
+    let workload = load_workload("kv.toml", KV).expect("the workload is valid");
     let messages: Vec<String> = workload.rpcs().into_iter().map(|rpc| rpc.request).collect();
     assert_eq!(
         messages,
@@ -32,33 +32,36 @@ fn three_lines_are_a_workload_of_maelstrom() {
     );
     let check = &workload.checks[0];
     assert_eq!((check.name, check.doc), ("kv", "The kv is linearizable."));
-    let Judge::Guarantee(what) = &check.judge else {
-        panic!("a guarantee");
+    let CheckKind::Guarantee(spec) = &check.kind else {
+        panic!("expected a guarantee check");
     };
     let expected = Guarantee {
         model: ModelKind::Kv,
         level: Level::Linearizable,
     };
-    assert_eq!(what.guarantee, expected);
+    assert_eq!(spec.guarantee, expected);
 }
 
 #[test]
-fn every_model_of_files_can_be_named_in_three_lines() {
+fn minimal_file_works_for_every_supported_model() {
     for model in ModelKind::ALL
         .into_iter()
         .filter(|model| ![ModelKind::Deque, ModelKind::ReentrantMutex].contains(model))
     {
-        let level = Guarantee::levels(model).last().expect("a level").word();
+        let level = Guarantee::supported_levels(model)
+            .last()
+            .expect("every model has a level")
+            .as_str();
         let text = format!(
             "[workload]\nmodel = '{}'\nlevel = '{level}'\n",
-            model.word()
+            model.as_str()
         );
         assert_eq!(errors(&text), Vec::<String>::new(), "{text}");
     }
 }
 
 #[test]
-fn mistakes_are_told_with_what_to_write() {
+fn reports_errors_with_hints() {
     let cases = [
         (format!("{KV}[op.read]\ninvok = {{ type = 'get' }}\n"), "did you mean `invoke`?"),
         (KV.replace("'kv'", "'key-value'"), "unknown model `key-value`"),
@@ -97,13 +100,13 @@ fn mistakes_are_told_with_what_to_write() {
         ("[op.echo]\n[rule.x]\nwhen = { type = 'a' }\nneeds = { type = 'b' }\nby = 'most'\n".to_owned(), "expected \"majority\", \"all\""),
         (String::new(), "has no operations: set `model`"),
     ];
-    assert_told(&cases);
+    assert_errors(&cases);
 }
 
 #[test]
-fn what_would_go_wrong_in_silence_is_told() {
+fn rejects_files_that_would_fail_silently() {
     let rule = "[op.a]\n[rule.r]\nwhen = { type = 'a', x = '{x}' }\n";
-    assert_told(&[
+    assert_errors(&[
         (
             "[op.get]\ninvoke = { method = 'GET', path = '/x' }".to_owned(),
             "an HTTP workload must use",
@@ -172,25 +175,25 @@ fn what_would_go_wrong_in_silence_is_told() {
 }
 
 #[test]
-fn a_table_in_braces_may_have_several_lines() {
+fn inline_table_may_span_lines() {
     assert_eq!(errors("[op.a]\ninvoke = {\n  type = 'a',\n}"), [""; 0]);
 }
 
-fn assert_told(cases: &[(String, &str)]) {
-    let untold = cases.iter().filter_map(|(text, expected)| {
+fn assert_errors(cases: &[(String, &str)]) {
+    let unreported = cases.iter().filter_map(|(text, expected)| {
         let errors = errors(text);
-        let is_told = errors.iter().any(|error| error.contains(expected));
-        (!is_told).then(|| format!("{expected}: {errors:#?}\n{text}"))
+        let is_reported = errors.iter().any(|error| error.contains(expected));
+        (!is_reported).then(|| format!("{expected}: {errors:#?}\n{text}"))
     });
-    let untold: Vec<String> = untold.collect();
-    assert!(untold.is_empty(), "{}", untold.join("\n"));
+    let unreported: Vec<String> = unreported.collect();
+    assert!(unreported.is_empty(), "{}", unreported.join("\n"));
 }
 
 #[test]
-fn what_a_file_does_not_say_follows_from_its_operation() {
+fn omitted_fields_are_inferred_from_operation() {
     let text = "[op.vote]\ninvoke = { type = 'vote', term = '{term}' }\nok = { granted = '{granted}' }\n\
                 draw.term = 'count'\n";
-    let workload = load_workload("vote.toml", text).expect("a workload");
+    let workload = load_workload("vote.toml", text).expect("the workload is valid");
     let rpc = &workload.rpcs()[0];
     assert_eq!(rpc.request, r#"{"type":"vote","msg_id":1,"term":1}"#);
     assert_eq!(
@@ -201,13 +204,13 @@ fn what_a_file_does_not_say_follows_from_its_operation() {
 }
 
 #[test]
-fn exercises_are_what_the_schema_allows() {
-    let validator = jsonschema::validator_for(&schema()).expect("a schema");
+fn built_in_workloads_match_schema() {
+    let validator = jsonschema::validator_for(&schema()).expect("the schema is valid");
     for name in workload_names() {
         let text = workload_by_name(name)
             .unwrap_or_else(|error| panic!("{name}: {error}"))
             .text;
-        let file: Value = toml::from_str(text).expect("TOML");
+        let file: Value = toml::from_str(text).expect("the text is valid TOML");
         let errors: Vec<String> = validator
             .iter_errors(&file)
             .map(|e| e.to_string())
@@ -219,13 +222,13 @@ fn exercises_are_what_the_schema_allows() {
 }
 
 #[test]
-fn permits_are_no_capacity() {
+fn rejects_permits_for_queue() {
     let file = "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\npermits = 3";
-    assert_told(&[(file.to_owned(), "applies only to semaphores")]);
+    assert_errors(&[(file.to_owned(), "applies only to semaphores")]);
 }
 
 #[test]
-fn a_requirement_needs_an_existing_check_and_bug() {
+fn requirement_needs_existing_check_and_bug() {
     let file = |check: &str, bug: &str| {
         format!("{KV}[bug.stale]\n[requirement.r]\ntext = 't'\ncheck = '{check}'\nbug = '{bug}'\n")
     };
@@ -244,13 +247,17 @@ fn a_requirement_needs_an_existing_check_and_bug() {
 }
 
 #[test]
-fn an_extension_inherits_requirements_and_replaces_them_by_name() {
-    let base = &workload_by_name("echo").expect("built in").requirements;
+fn extension_inherits_and_overrides_requirements() {
+    let base = &workload_by_name("echo")
+        .expect("the workload is built in")
+        .requirements;
     let text = format!(
         "[workload]\nextends = 'echo'\n[requirement.{}]\ntext = 'Mine.'\ncheck = 'echo'\n",
         base[0].name
     );
-    let own = &load_workload("my.toml", &text).expect("valid").requirements;
+    let own = &load_workload("my.toml", &text)
+        .expect("the workload is valid")
+        .requirements;
     let texts: Vec<_> = own.iter().map(|requirement| requirement.text).collect();
     let inherited = base[1..].iter().map(|requirement| requirement.text);
     assert_eq!(texts, inherited.chain(["Mine."]).collect::<Vec<_>>());

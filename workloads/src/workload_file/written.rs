@@ -1,4 +1,4 @@
-//! A workload file as it is written.
+//! The deserialized form of a workload file, before validation.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +7,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::availability::RawAvailability;
-use crate::operations::{Common, WrittenOp};
+use crate::operations::{RawOp, RawOpSettings};
 use crate::options::RunOptions;
-use crate::rules::WrittenRule;
+use crate::rules::RawRule;
 use crate::variant::VariantTables;
 use crate::workload::Bug;
 
@@ -18,7 +18,7 @@ use crate::workload::Bug;
 #[schemars(title = "Splitbrain workload")]
 pub(super) struct WorkloadFile {
     #[serde(default)]
-    pub(super) workload: Head,
+    pub(super) workload: RawHeader,
     /// Default run options, with the same keys as in suites. Command-line flags override them. By
     /// default, there are two clients per node and 50 operations per second for 10 seconds.
     #[serde(default)]
@@ -31,26 +31,26 @@ pub(super) struct WorkloadFile {
     pub(super) draw: BTreeMap<String, Value>,
     /// The client operations. Defaults to the model's operations.
     #[serde(default)]
-    pub(super) op: BTreeMap<String, WrittenOp>,
+    pub(super) op: BTreeMap<String, RawOp>,
     /// Rules that messages must follow.
     #[serde(default)]
-    pub(super) rule: BTreeMap<String, WrittenRule>,
+    pub(super) rule: BTreeMap<String, RawRule>,
     /// Checks with custom names and descriptions.
     #[serde(default)]
-    pub(super) check: BTreeMap<String, WrittenCheck>,
+    pub(super) check: BTreeMap<String, RawCheck>,
     /// Bugs that `--bug NAME` enables in the reference program. Used by `splitbrain check-suite`.
     #[serde(default)]
     pub(super) bug: BTreeMap<String, Bug>,
     /// The requirements that a program must meet, each with the check that enforces it.
     #[serde(default)]
-    pub(super) requirement: BTreeMap<String, WrittenRequirement>,
+    pub(super) requirement: BTreeMap<String, RawRequirement>,
     /// Exceptions and delays for `splitbrain check-suite`, keyed by variant or bug name.
     #[serde(default)]
     pub(super) variant: VariantTables,
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
-pub(super) struct Head {
+pub(super) struct RawHeader {
     /// A one-line description, shown in listings.
     pub(super) title: Option<String>,
     /// A description of the task that a node must implement.
@@ -58,7 +58,7 @@ pub(super) struct Head {
     /// A built-in workload that this file extends with rules and options.
     pub(super) extends: Option<String>,
     #[serde(flatten)]
-    pub(super) common: Common,
+    pub(super) common: RawOpSettings,
     /// The consistency level that the model is checked against.
     #[schemars(example = &"linearizable")]
     pub(super) level: Option<String>,
@@ -77,7 +77,7 @@ pub(super) struct Head {
 }
 
 #[derive(Deserialize, JsonSchema)]
-pub(super) struct WrittenCheck {
+pub(super) struct RawCheck {
     /// A description of the property that the check verifies.
     pub(super) doc: String,
     /// The model whose check gets this name and description.
@@ -87,7 +87,7 @@ pub(super) struct WrittenCheck {
 }
 
 #[derive(Deserialize, JsonSchema)]
-pub(crate) struct WrittenRequirement {
+pub(crate) struct RawRequirement {
     /// The requirement, as a sentence for students.
     pub(crate) text: String,
     /// The check that enforces the requirement: one of the workload's checks, a check that every

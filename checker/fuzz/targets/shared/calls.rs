@@ -1,19 +1,23 @@
-//! Functions of each model, with possible arguments and results.
+//! The functions of each model, with the arguments and results that the fuzzer can choose from.
 
 use checker::judge::ModelKind;
 
-/// A function, its possible arguments and its possible results, as JSON. `#` is replaced by a value
-/// in arguments, and by the argument in results.
-pub(crate) struct Call(pub(crate) &'static str, pub(crate) Texts, pub(crate) Texts);
+/// A function name with its candidate arguments and results, as JSON. In an argument, `#` is a
+/// placeholder for a generated value. In a result, it is a placeholder for the argument.
+pub(crate) struct FunctionSpec(
+    pub(crate) &'static str,
+    pub(crate) Templates,
+    pub(crate) Templates,
+);
 
-type Texts = &'static [&'static str];
+type Templates = &'static [&'static str];
 
-const NOTHING: Texts = &["null"];
-/// An argument that is a value, or a result that repeats the argument.
-const SAME: Texts = &["#"];
-const VALUES: Texts = &["1", "2", "3", "4", "5", "6", "null"];
-const TRUTHS: Texts = &["true", "false"];
-const LISTS: Texts = &[
+const NULL: Templates = &["null"];
+/// A generated value when used as an argument, or an echo of the argument when used as a result.
+const PLACEHOLDER: Templates = &["#"];
+const VALUES: Templates = &["1", "2", "3", "4", "5", "6", "null"];
+const BOOLS: Templates = &["true", "false"];
+const LISTS: Templates = &[
     "[]",
     "[1]",
     "[2]",
@@ -34,74 +38,77 @@ const LISTS: Texts = &[
     "[1,2,3,4]",
 ];
 
-const TEXTS: Texts = &[
+const STRINGS: Templates = &[
     "null", "\"1\"", "\"2\"", "\"3\"", "\"12\"", "\"21\"", "\"13\"", "\"23\"", "\"123\"",
 ];
 
-const READ: Call = Call("read", NOTHING, VALUES);
-const WRITE: Call = Call("write", SAME, SAME);
-const CAS: Call = Call(
+const READ: FunctionSpec = FunctionSpec("read", NULL, VALUES);
+const WRITE: FunctionSpec = FunctionSpec("write", PLACEHOLDER, PLACEHOLDER);
+const CAS: FunctionSpec = FunctionSpec(
     "cas",
     &["[1,#]", "[2,#]", "[3,#]", "[4,#]", "[null,#]"],
-    SAME,
+    PLACEHOLDER,
 );
-const READ_ALL: Call = Call("read", NOTHING, LISTS);
+const READ_ALL: FunctionSpec = FunctionSpec("read", NULL, LISTS);
 
-/// All functions of a model.
-#[expect(clippy::too_many_lines, reason = "a table")]
-pub(crate) fn calls(model: ModelKind) -> &'static [Call] {
+/// Returns the functions of a model. A function that is listed twice is chosen twice as often.
+#[expect(clippy::too_many_lines, reason = "a lookup table")]
+pub(crate) fn function_specs(model: ModelKind) -> &'static [FunctionSpec] {
     match model {
         ModelKind::Register => &[READ, WRITE],
         ModelKind::CasRegister | ModelKind::Kv => &[READ, WRITE, CAS],
         ModelKind::Counter => &[
-            Call("add", &["1", "2", "0", "1", "-1"], SAME),
-            Call("read", NOTHING, &["0", "1", "2", "3", "4", "5", "6", "-1"]),
+            FunctionSpec("add", &["1", "2", "0", "1", "-1"], PLACEHOLDER),
+            FunctionSpec("read", NULL, &["0", "1", "2", "3", "4", "5", "6", "-1"]),
         ],
-        ModelKind::GSet => &[Call("add", SAME, SAME), READ_ALL],
+        ModelKind::GSet => &[FunctionSpec("add", PLACEHOLDER, PLACEHOLDER), READ_ALL],
         ModelKind::Queue | ModelKind::FifoQueue => &[
-            Call("enqueue", SAME, SAME),
-            Call("dequeue", NOTHING, VALUES),
-            Call("dequeue", NOTHING, VALUES),
-            Call("enqueue", SAME, SAME),
-            Call("drain", NOTHING, LISTS),
+            FunctionSpec("enqueue", PLACEHOLDER, PLACEHOLDER),
+            FunctionSpec("dequeue", NULL, VALUES),
+            FunctionSpec("dequeue", NULL, VALUES),
+            FunctionSpec("enqueue", PLACEHOLDER, PLACEHOLDER),
+            FunctionSpec("drain", NULL, LISTS),
         ],
-        ModelKind::Stack => &[Call("push", SAME, SAME), Call("pop", NOTHING, VALUES)],
+        ModelKind::Stack => &[
+            FunctionSpec("push", PLACEHOLDER, PLACEHOLDER),
+            FunctionSpec("pop", NULL, VALUES),
+        ],
         ModelKind::PriorityQueue => &[
-            Call("insert", SAME, SAME),
-            Call("take", NOTHING, VALUES),
-            Call("peek", NOTHING, VALUES),
+            FunctionSpec("insert", PLACEHOLDER, PLACEHOLDER),
+            FunctionSpec("take", NULL, VALUES),
+            FunctionSpec("peek", NULL, VALUES),
         ],
         ModelKind::Set | ModelKind::OrSet => &[
-            Call("add", SAME, &["#", "true", "false"]),
-            Call("remove", SAME, &["#", "true", "false"]),
-            Call("contains", SAME, TRUTHS),
+            FunctionSpec("add", PLACEHOLDER, &["#", "true", "false"]),
+            FunctionSpec("remove", PLACEHOLDER, &["#", "true", "false"]),
+            FunctionSpec("contains", PLACEHOLDER, BOOLS),
             READ_ALL,
         ],
         ModelKind::Mutex
         | ModelKind::Semaphore
         | ModelKind::ReentrantMutex
         | ModelKind::CountingSemaphore => &[
-            Call("acquire", NOTHING, &["null", "1", "2", "3"]),
-            Call("release", NOTHING, NOTHING),
+            FunctionSpec("acquire", NULL, &["null", "1", "2", "3"]),
+            FunctionSpec("release", NULL, NULL),
         ],
         ModelKind::Log => &[
-            Call("append", SAME, &["null", "0", "1", "2"]),
-            Call("poll", &["0", "1", "2"], VALUES),
+            FunctionSpec("append", PLACEHOLDER, &["null", "0", "1", "2"]),
+            FunctionSpec("poll", &["0", "1", "2"], VALUES),
             READ_ALL,
         ],
         ModelKind::LwwRegister => &[
-            Call("write", &["[1,1]", "[2,1]", "[1,2]", "[3,3]"], SAME),
-            Call(
-                "read",
-                NOTHING,
-                &["null", "[1,1]", "[2,1]", "[1,2]", "[3,3]"],
-            ),
+            FunctionSpec("write", &["[1,1]", "[2,1]", "[1,2]", "[3,3]"], PLACEHOLDER),
+            FunctionSpec("read", NULL, &["null", "[1,1]", "[2,1]", "[1,2]", "[3,3]"]),
         ],
         ModelKind::MvRegister => &[
-            Call("write", &["[1,[1,0]]", "[2,[0,1]]", "[3,[1,1]]"], SAME),
-            Call(
+            FunctionSpec(
+                "write",
+                &["[1,[1,0]]", "[2,[0,1]]", "[3,[1,1]]"],
+                PLACEHOLDER,
+            ),
+            FunctionSpec(
                 "read",
-                NOTHING,
+                NULL,
                 &[
                     "[]",
                     "[[1,[1,0]]]",
@@ -112,27 +119,27 @@ pub(crate) fn calls(model: ModelKind) -> &'static [Call] {
             ),
         ],
         ModelKind::Text => &[
-            Call("put", &["\"#\""], SAME),
-            Call("append", &["\"#\""], SAME),
-            Call("get", NOTHING, TEXTS),
+            FunctionSpec("put", &["\"#\""], PLACEHOLDER),
+            FunctionSpec("append", &["\"#\""], PLACEHOLDER),
+            FunctionSpec("get", NULL, STRINGS),
         ],
         ModelKind::Deque => &[
-            Call("push_front", SAME, SAME),
-            Call("push_back", SAME, SAME),
-            Call("pop_front", NOTHING, VALUES),
-            Call("pop_back", NOTHING, VALUES),
+            FunctionSpec("push_front", PLACEHOLDER, PLACEHOLDER),
+            FunctionSpec("push_back", PLACEHOLDER, PLACEHOLDER),
+            FunctionSpec("pop_front", NULL, VALUES),
+            FunctionSpec("pop_back", NULL, VALUES),
         ],
         ModelKind::ListAppend => &[
-            Call("txn", &[r#"[["append",1,#]]"#], SAME),
-            Call(
+            FunctionSpec("txn", &[r#"[["append",1,#]]"#], PLACEHOLDER),
+            FunctionSpec(
                 "txn",
                 &[r#"[["r",1,null]]"#],
                 &["#", r#"[["r",1,[1,2]]]"#, r#"[["r",1,[2]]]"#],
             ),
         ],
         ModelKind::RwRegister => &[
-            Call("txn", &[r#"[["r",1,null],["w",1,#]]"#], SAME),
-            Call(
+            FunctionSpec("txn", &[r#"[["r",1,null],["w",1,#]]"#], PLACEHOLDER),
+            FunctionSpec(
                 "txn",
                 &[r#"[["r",1,null]]"#],
                 &["#", r#"[["r",1,1]]"#, r#"[["r",1,2]]"#],

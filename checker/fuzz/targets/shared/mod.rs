@@ -1,39 +1,42 @@
-//! Invariants that hold for any bytes. The tests of the crate try random ones.
+//! The bodies of the fuzz targets. The crate's tests also run them on random input.
 
 mod calls;
 mod proved;
 mod written;
 
 use checker::Verdict;
-use checker::judge::{Judgement, UnsupportedOp};
-use checker::recorded::{History, Read, Reader, read_edn, read_json_lines, read_notation};
+use checker::judge::{Report, UnsupportedOp};
+use checker::recorded::{
+    History, HistoryReader, ParsedHistory, read_diagram, read_edn, read_json_lines,
+};
 use checker::search::Budget;
-use written::Written;
+use written::FuzzCase;
 
-/// JSON Lines, read as a whole and in small blocks.
-pub(crate) fn lines(bytes: &[u8]) {
+/// Fuzzes the JSON Lines reader. Reading the input at once and in small chunks must give the same
+/// result.
+pub(crate) fn fuzz_json_lines(bytes: &[u8]) {
     let whole = read_json_lines(bytes);
-    let mut reader = Reader::default();
+    let mut reader = HistoryReader::default();
     bytes.chunks(7).for_each(|block| reader.feed(block));
-    if matches!(reader, Reader::JsonLines(_)) {
+    if matches!(reader, HistoryReader::JsonLines(_)) {
         let (history, error) = reader.finish();
         assert_eq!((history.ops(), &error), (whole.0.ops(), &whole.1));
     }
-    is_sound(&whole);
+    assert_well_formed(&whole);
 }
 
-/// EDN.
-pub(crate) fn edn(bytes: &[u8]) {
-    is_sound(&read_edn(bytes));
+/// Fuzzes the EDN reader.
+pub(crate) fn fuzz_edn(bytes: &[u8]) {
+    assert_well_formed(&read_edn(bytes));
 }
 
-/// Pictures.
-pub(crate) fn picture(bytes: &[u8]) {
-    is_sound(&read_notation(&String::from_utf8_lossy(bytes)));
+/// Fuzzes the reader for ASCII timeline notation.
+pub(crate) fn fuzz_notation(bytes: &[u8]) {
+    assert_well_formed(&read_diagram(&String::from_utf8_lossy(bytes)));
 }
 
-/// Invariants of every history that a reader returns.
-fn is_sound((history, error): &Read) {
+/// Asserts the invariants of every history that a reader returns.
+fn assert_well_formed((history, error): &ParsedHistory) {
     assert!(history.ops().is_sorted_by_key(|op| op.call));
     for op in history.ops() {
         assert!(op.call < op.ret && (op.ret_line == 0 || op.call_line <= op.ret_line));
@@ -45,22 +48,24 @@ fn is_sound((history, error): &Read) {
     }
 }
 
-/// A small history of any model: rules and searches agree, and both prove their verdicts.
-pub(crate) fn judgement(bytes: &[u8]) {
-    let written = Written::of(bytes);
-    let history = written.history();
-    let (Ok(plain), Ok(proved)) = (judged(&written, &history), written.prove(&history)) else {
+/// Fuzzes the checker with a small history of any model. Fast paths and the search must agree, and
+/// their witnesses and linearizations must be valid.
+pub(crate) fn fuzz_checker(bytes: &[u8]) {
+    let case = FuzzCase::from_bytes(bytes);
+    let history = case.to_history();
+    let (Ok(plain), Ok(verified)) = (check_history(&case, &history), case.cross_check(&history))
+    else {
         return;
     };
-    let text = &written.text;
-    assert_eq!(plain.verdict(), proved.verdict(), "{text}");
-    for violation in plain.violations.iter().chain(&proved.violations) {
+    let text = &case.text;
+    assert_eq!(plain.verdict(), verified.verdict(), "{text}");
+    for violation in plain.violations.iter().chain(&verified.violations) {
         assert!(!violation.summary.is_empty(), "{text}");
-        let few = history.only(violation.proof.iter().copied());
-        let verdict = judged(&written, &few).map(|judgement| judgement.verdict());
+        let witness = history.subhistory(violation.witness.iter().copied());
+        let verdict = check_history(&case, &witness).map(|report| report.verdict());
         assert_eq!(verdict, Ok(Verdict::Invalid), "{violation:?}\n{text}");
     }
-    for (_, order) in &proved.orders {
+    for (_, order) in &verified.linearizations {
         let ops = order.iter().map(|op| history.ops()[*op as usize]);
         let mut last_call = 0;
         for op in ops {
@@ -70,8 +75,6 @@ pub(crate) fn judgement(bytes: &[u8]) {
     }
 }
 
-fn judged(written: &Written, history: &History) -> Result<Judgement, UnsupportedOp> {
-    written
-        .model
-        .judge(&written.settings, history, &Budget::AMPLE)
+fn check_history(case: &FuzzCase, history: &History) -> Result<Report, UnsupportedOp> {
+    case.model.check(&case.settings, history, &Budget::DEFAULT)
 }

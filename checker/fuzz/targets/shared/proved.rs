@@ -1,74 +1,85 @@
-//! Compares rules with the search, and verifies the proofs of both.
+//! Cross-checks the fast paths against the search, and verifies the witnesses and linearizations
+//! that they return.
 
-use checker::Timed;
-use checker::judge::Ruling;
+use checker::TimedOp;
+use checker::judge::FastPathResult;
 use checker::judge::{
-    Containers, Counters, CountingSemaphores, Deques, GrowingSets, Intake, Judgement, LastWriters,
-    Locks, Logs, ModelKind, MultiValues, Object, OpOf, Registers, Sets, Texts, UnsupportedOp,
-    WholeSets, judge,
+    Containers, Counters, CountingSemaphores, Deques, GrowOnlySets, Locks, Logs, LwwRegisters,
+    ModelKind, MvRegisters, Object, ObjectOp, OpSink, Registers, Report, Sets, Strings,
+    UnsupportedOp, WholeSets, check_linearizability,
 };
 use checker::model::Discipline;
-use checker::recorded::{History, Recorded, Values};
-use checker::search::{Budget, Found, search, verify};
+use checker::recorded::{History, Op, ValueTable};
+use checker::search::{Budget, SearchResult, search, verify};
 
-use super::written::Written;
+use super::written::FuzzCase;
 
-impl Written {
-    /// Judges by search, and compares the rule of every object with it.
-    pub(crate) fn prove(&self, history: &History) -> Result<Judgement, UnsupportedOp> {
+impl FuzzCase {
+    /// Checks the history by search, and asserts that the fast path of each object agrees.
+    pub(crate) fn cross_check(&self, history: &History) -> Result<Report, UnsupportedOp> {
         let Self { settings, .. } = self;
         let registers = Registers::new(settings.initial, settings.failed_cas);
-        let containers = |discipline| self.by(history, Containers::new(discipline));
+        let containers = |discipline| self.cross_check_object(history, Containers::new(discipline));
         match self.model {
-            ModelKind::Register => self.by(history, registers.without_cas()),
-            ModelKind::CasRegister | ModelKind::Kv => self.by(history, registers),
-            ModelKind::Counter => self.by(history, Counters::default()),
-            ModelKind::GSet => self.by(history, GrowingSets::default()),
-            ModelKind::Queue => containers(Discipline::Any),
-            ModelKind::FifoQueue => containers(Discipline::First),
-            ModelKind::Stack => containers(Discipline::Last),
-            ModelKind::PriorityQueue => containers(Discipline::Greatest),
-            // Only reads need the whole set; without, every element is judged by itself.
+            ModelKind::Register => self.cross_check_object(history, registers.without_cas()),
+            ModelKind::CasRegister | ModelKind::Kv => self.cross_check_object(history, registers),
+            ModelKind::Counter => self.cross_check_object(history, Counters::default()),
+            ModelKind::GSet => self.cross_check_object(history, GrowOnlySets::default()),
+            ModelKind::Queue => containers(Discipline::Unordered),
+            ModelKind::FifoQueue => containers(Discipline::Fifo),
+            ModelKind::Stack => containers(Discipline::Lifo),
+            ModelKind::PriorityQueue => containers(Discipline::Priority),
+            // Only `read` needs the state of the whole set. Otherwise each element is checked
+            // separately.
             ModelKind::Set | ModelKind::OrSet
                 if history.functions.iter().any(|name| **name == *"read") =>
             {
-                self.by(history, WholeSets::default())
+                self.cross_check_object(history, WholeSets::default())
             }
-            ModelKind::Set | ModelKind::OrSet => self.by(history, Sets::default()),
-            ModelKind::Mutex => self.by(history, Locks::new(1)),
-            ModelKind::Semaphore => self.by(history, Locks::new(settings.permits)),
-            ModelKind::Log => self.by(history, Logs::default()),
-            ModelKind::MvRegister => self.by(history, MultiValues::default()),
-            ModelKind::LwwRegister => self.by(history, LastWriters::default()),
-            ModelKind::Text => self.by(history, Texts::default()),
-            ModelKind::Deque => self.by(history, Deques::default()),
-            ModelKind::ReentrantMutex => self.by(history, Locks::reentrant()),
+            ModelKind::Set | ModelKind::OrSet => self.cross_check_object(history, Sets::default()),
+            ModelKind::Mutex => self.cross_check_object(history, Locks::new(1)),
+            ModelKind::Semaphore => self.cross_check_object(history, Locks::new(settings.permits)),
+            ModelKind::Log => self.cross_check_object(history, Logs::default()),
+            ModelKind::MvRegister => self.cross_check_object(history, MvRegisters::default()),
+            ModelKind::LwwRegister => self.cross_check_object(history, LwwRegisters::default()),
+            ModelKind::Text => self.cross_check_object(history, Strings::default()),
+            ModelKind::Deque => self.cross_check_object(history, Deques::default()),
+            ModelKind::ReentrantMutex => self.cross_check_object(history, Locks::reentrant()),
             ModelKind::CountingSemaphore => {
-                self.by(history, CountingSemaphores::new(settings.permits))
+                self.cross_check_object(history, CountingSemaphores::new(settings.permits))
             }
-            // Transactions have no search; their witnesses are checked all the same.
-            ModelKind::ListAppend | ModelKind::RwRegister => super::judged(self, history),
+            // There is no search for transactions, but the caller still verifies their witnesses.
+            ModelKind::ListAppend | ModelKind::RwRegister => super::check_history(self, history),
         }
     }
 
-    fn by<O: Object>(&self, history: &History, object: O) -> Result<Judgement, UnsupportedOp> {
+    fn cross_check_object<O: Object>(
+        &self,
+        history: &History,
+        object: O,
+    ) -> Result<Report, UnsupportedOp> {
         let text = &self.text;
-        judge(&Proved { object, text }, history, &Budget::AMPLE, true)
+        check_linearizability(
+            &CrossChecker { object, text },
+            history,
+            &Budget::DEFAULT,
+            true,
+        )
     }
 }
 
-/// An object whose rule is compared with the search. It does not implement `reads` and `broken`, so
-/// that everything is searched.
-struct Proved<'a, O> {
+/// A wrapper that compares an object's fast path with the search. It does not forward `reads` or
+/// `precheck`, so the search always runs.
+struct CrossChecker<'a, O> {
     object: O,
     text: &'a str,
 }
 
-impl<O: Object> Object for Proved<'_, O> {
+impl<O: Object> Object for CrossChecker<'_, O> {
     type Model = O::Model;
 
-    fn noun(&self) -> &'static str {
-        self.object.noun()
+    fn type_name(&self) -> &'static str {
+        self.object.type_name()
     }
 
     fn model(&self) -> &O::Model {
@@ -78,41 +89,46 @@ impl<O: Object> Object for Proved<'_, O> {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, OpOf<O>>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ObjectOp<O>>,
     ) -> Result<(), String> {
         self.object.parse(history, recorded, intake)
     }
 
-    fn did(&self, op: &OpOf<O>, values: &Values) -> String {
-        self.object.did(op, values)
+    fn describe_op(&self, op: &ObjectOp<O>, values: &ValueTable) -> String {
+        self.object.describe_op(op, values)
     }
 
-    /// Returns `None`, so that the search finds its own violation. Asserts that it agrees with the
-    /// rule.
-    fn rule(&self, ops: &[Timed<OpOf<O>>], _: bool) -> Option<Ruling<OpOf<O>>> {
-        let found = search(self.model(), ops, &Budget::AMPLE, true);
-        if let Found::Linearizable(order) = &found {
+    /// Asserts that the wrapped fast path agrees with the search. Always returns `None`, so that
+    /// the reported violation comes from the search.
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ObjectOp<O>>],
+        _: bool,
+    ) -> Option<FastPathResult<ObjectOp<O>>> {
+        let result = search(self.model(), ops, &Budget::DEFAULT, true);
+        if let SearchResult::Linearizable(order) = &result {
             assert_eq!(verify(self.model(), ops, order), Ok(()), "{}", self.text);
         }
-        let is_possible = matches!(found, Found::Linearizable(_));
+        let is_linearizable = matches!(result, SearchResult::Linearizable(_));
         for with_order in [true, false] {
-            match self.object.rule(ops, with_order)? {
-                Ruling::Linearizable(order) => {
-                    assert!(is_possible, "{}", self.text);
-                    let is_asked = with_order || !order.is_empty();
-                    let flaw = is_asked.then(|| verify(self.model(), ops, &order));
+            match self.object.fast_path(ops, with_order)? {
+                FastPathResult::Linearizable(order) => {
+                    assert!(is_linearizable, "{}", self.text);
+                    let has_order = with_order || !order.is_empty();
+                    let verification = has_order.then(|| verify(self.model(), ops, &order));
                     assert!(
-                        matches!(flaw, None | Some(Ok(()))),
-                        "{flaw:?}\n{}",
+                        matches!(verification, None | Some(Ok(()))),
+                        "{verification:?}\n{}",
                         self.text
                     );
                 }
-                Ruling::Impossible(witness) => {
-                    let again = search(self.model(), &witness.proof, &Budget::AMPLE, false);
-                    let is_proof = matches!(again, Found::Impossible { .. });
+                FastPathResult::NotLinearizable(witness) => {
+                    let recheck =
+                        search(self.model(), &witness.subhistory, &Budget::DEFAULT, false);
+                    let is_valid_witness = matches!(recheck, SearchResult::NotLinearizable { .. });
                     assert!(
-                        !is_possible && is_proof,
+                        !is_linearizable && is_valid_witness,
                         "{:?}\n{}",
                         witness.kind,
                         self.text

@@ -1,4 +1,4 @@
-//! Generates a history of a model from bytes.
+//! Decodes fuzzer input into a model and a small history.
 
 use std::fmt::Write;
 
@@ -6,68 +6,74 @@ use checker::Verdict;
 use checker::judge::{FailedCas, ModelKind, Settings};
 use checker::recorded::{History, read_json_lines};
 
-use super::calls::{Call, calls};
+use super::calls::{FunctionSpec, function_specs};
 
-/// A small history and its model.
-pub(crate) struct Written {
+/// A small generated history with the model and settings to check it against.
+pub(crate) struct FuzzCase {
     pub(crate) model: ModelKind,
     pub(crate) settings: Settings,
-    /// As JSON Lines, to reproduce failures by hand.
+    /// The history as JSON Lines. Failed assertions print it so that you can reproduce them.
     pub(crate) text: String,
 }
 
-/// Maximum number of operations in a history. It keeps searches short.
-const OPERATIONS: usize = 12;
+/// Maximum number of operations in a history, which keeps searches short.
+const MAX_OPS: usize = 12;
 /// Number of concurrent processes.
 const PROCESSES: usize = 4;
 
 /// A process and its pending operation, if any.
 #[derive(Clone)]
 struct Process {
-    name: usize,
-    open: Option<Open>,
+    id: usize,
+    pending: Option<PendingOp>,
 }
 
 #[derive(Clone)]
-struct Open {
+struct PendingOp {
     function: &'static str,
     results: &'static [&'static str],
     key: &'static str,
     argument: String,
 }
 
-impl Written {
-    /// The first two bytes select the model and settings. Each further three bytes are an event.
-    pub(crate) fn of(bytes: &[u8]) -> Self {
+impl FuzzCase {
+    /// Decodes fuzzer input. The first two bytes select the model and settings, and each following
+    /// group of three bytes encodes one event.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
         let (head, events) = bytes.split_at(bytes.len().min(2));
         let byte = |at: usize| head.get(at).copied().unwrap_or(0);
         let model = ModelKind::ALL[usize::from(byte(0)) % ModelKind::ALL.len()];
-        let is = |bit: u8| byte(1) >> bit & 1 == 1;
+        let flag = |bit: u8| byte(1) >> bit & 1 == 1;
         let settings = Settings {
-            failed_cas: [FailedCas::DidNothing, FailedCas::FoundAnother][usize::from(is(0))],
-            permits: 1 + u32::from(is(1)),
-            with_orders: is(2),
+            failed_cas: [FailedCas::NoEffect, FailedCas::Mismatch][usize::from(flag(0))],
+            permits: 1 + u32::from(flag(1)),
+            with_linearizations: flag(2),
             ..Settings::default()
         };
-        let mut written = Self {
+        let mut case = Self {
             model,
             settings,
             text: String::new(),
         };
-        // Most rules require that every value is written once.
-        let (is_unique, has_keys) = (is(3), is(4));
-        let mut processes = [0, 1, 2, 3].map(|name| Process { name, open: None });
-        let mut begun = 0;
+        // Most fast paths require unique written values.
+        let (is_unique, has_keys) = (flag(3), flag(4));
+        let mut processes = [0, 1, 2, 3].map(|id| Process { id, pending: None });
+        let mut started = 0;
         for event in events.chunks_exact(3) {
-            let [at, what, value] = [event[0], event[1], event[2]].map(usize::from);
+            let [at, choice, value] = [event[0], event[1], event[2]].map(usize::from);
             let process = &mut processes[at % PROCESSES];
-            if process.open.is_some() {
-                written.end(process, what, value);
-            } else if begun < OPERATIONS {
-                begun += 1;
-                let number = if is_unique { begun } else { 1 + value / 8 % 4 };
-                let Call(function, arguments, results) = pick(calls(model), what);
-                let open = Open {
+            if process.pending.is_some() {
+                case.complete(process, choice, value);
+            } else if started < MAX_OPS {
+                started += 1;
+                let number = if is_unique {
+                    started
+                } else {
+                    1 + value / 8 % 4
+                };
+                let FunctionSpec(function, arguments, results) =
+                    pick(function_specs(model), choice);
+                let pending = PendingOp {
                     function,
                     results,
                     key: if has_keys {
@@ -77,56 +83,60 @@ impl Written {
                     },
                     argument: pick(arguments, value).replace('#', &number.to_string()),
                 };
-                written.text += &line(process.name, "invoke", &open, &open.argument);
-                process.open = Some(open);
+                case.text += &format_event(process.id, "invoke", &pending, &pending.argument);
+                process.pending = Some(pending);
             }
         }
-        written
+        case
     }
 
-    /// Completes an operation, mostly with a result that keeps the history valid.
-    fn end(&mut self, process: &mut Process, what: usize, value: usize) {
-        let Some(open) = process.open.take() else {
+    /// Completes the pending operation of `process`, usually with a result that keeps the history
+    /// valid.
+    fn complete(&mut self, process: &mut Process, choice: usize, value: usize) {
+        let Some(pending) = process.pending.take() else {
             return;
         };
-        let all = open.results;
-        let results = (0..all.len()).map(|at| pick(all, at + value).replace('#', &open.argument));
-        // An append that returns its own value may mean that value or an offset.
+        let all = pending.results;
         let results =
-            results.filter(|result| open.function != "append" || *result != open.argument);
-        let mut lines = results.map(|result| line(process.name, "ok", &open, &result));
-        let failed = line(process.name, "fail", &open, &open.argument);
-        let end = match what % 16 {
-            0 => line(process.name, "info", &open, "null"),
+            (0..all.len()).map(|at| pick(all, at + value).replace('#', &pending.argument));
+        // Skip appends that return their own value, which could be either an echo or an offset.
+        let results =
+            results.filter(|result| pending.function != "append" || *result != pending.argument);
+        let mut lines = results.map(|result| format_event(process.id, "ok", &pending, &result));
+        let failed = format_event(process.id, "fail", &pending, &pending.argument);
+        let completion = match choice % 16 {
+            0 => format_event(process.id, "info", &pending, "null"),
             1 => String::new(),
             2 => failed,
             3 | 4 => lines.next().unwrap_or(failed),
-            _ => lines.find(|line| self.allows(line)).unwrap_or(failed),
+            _ => lines
+                .find(|line| self.is_valid_with(line))
+                .unwrap_or(failed),
         };
-        if what % 16 < 2 {
-            // The operation is indeterminate: the process continues under a new name.
-            process.name += PROCESSES;
+        if choice % 16 < 2 {
+            // The operation is indeterminate, so the process continues under a new ID.
+            process.id += PROCESSES;
         }
-        self.text += &end;
+        self.text += &completion;
     }
 
-    /// Whether the history is not invalid with this line appended.
-    fn allows(&self, line: &str) -> bool {
+    /// Returns whether appending `line` leaves the history free of violations.
+    fn is_valid_with(&self, line: &str) -> bool {
         let (history, _) = read_json_lines((self.text.clone() + line).as_bytes());
-        let judged = super::judged(self, &history);
-        judged.is_ok_and(|judgement| judgement.verdict() != Verdict::Invalid)
+        let result = super::check_history(self, &history);
+        result.is_ok_and(|report| report.verdict() != Verdict::Invalid)
     }
 
-    /// Parses the text.
-    pub(crate) fn history(&self) -> History {
+    /// Parses the generated JSON Lines into a history.
+    pub(crate) fn to_history(&self) -> History {
         let (history, error) = read_json_lines(self.text.as_bytes());
         assert_eq!(error, None, "{}", self.text);
         history
     }
 }
 
-fn line(process: usize, kind: &str, open: &Open, value: &str) -> String {
-    let Open { function, key, .. } = open;
+fn format_event(process: usize, kind: &str, pending: &PendingOp, value: &str) -> String {
+    let PendingOp { function, key, .. } = pending;
     let mut line = String::new();
     // Writing into a string cannot fail.
     let _ = writeln!(
@@ -136,6 +146,6 @@ fn line(process: usize, kind: &str, open: &Open, value: &str) -> String {
     line
 }
 
-fn pick<T>(of: &[T], at: usize) -> &T {
-    &of[at % of.len()]
+fn pick<T>(items: &[T], at: usize) -> &T {
+    &items[at % items.len()]
 }

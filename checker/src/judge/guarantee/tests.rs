@@ -1,4 +1,4 @@
-//! Guarantees by name, and the definition of eventual consistency against the rules.
+//! Tests of which levels each model supports, and of checking a history at a given level.
 
 use proptest::prelude::*;
 
@@ -7,36 +7,39 @@ use crate::Verdict;
 use crate::run::test_history::TestHistory;
 
 #[test]
-fn every_model_is_judged_at_its_levels_only() {
+fn validate_accepts_only_supported_levels() {
     for model in ModelKind::ALL {
         for level in Level::ALL {
-            let is_known = Guarantee { model, level }.check().is_ok();
-            assert_eq!(is_known, Guarantee::levels(model).contains(&level));
-            assert!(is_known || level != Level::Linearizable, "{model:?}");
+            let is_supported = Guarantee { model, level }.validate().is_ok();
+            assert_eq!(
+                is_supported,
+                Guarantee::supported_levels(model).contains(&level)
+            );
+            assert!(is_supported || level != Level::Linearizable, "{model:?}");
         }
     }
-    let unknown = Guarantee {
+    let unsupported = Guarantee {
         model: ModelKind::Counter,
         level: Level::Causal,
     };
     insta::assert_snapshot!(
-        unknown.check().expect_err("counters have two levels"),
+        unsupported.validate().expect_err("counters have two levels"),
         @"the counter model does not support causal (supported: linearizable, eventual)"
     );
 }
 
 #[test]
-fn a_register_is_judged_by_the_level_asked_for() {
-    let judge = |level| {
+fn register_is_checked_at_requested_level() {
+    let check = |level| {
         let mut history = TestHistory::new();
         history.ok("n0", "write", 1, 1);
         history.ok("n0", "write", 2, 2);
         history.ok("n1", "read", (), 1);
-        history.judge(ModelKind::Register, level)
+        history.check(ModelKind::Register, level)
     };
-    assert_eq!(judge(Level::Linearizable).verdict, Verdict::Invalid);
-    assert_eq!(judge(Level::Regular).verdict, Verdict::Invalid);
-    let sequential = judge(Level::Sequential);
+    assert_eq!(check(Level::Linearizable).verdict, Verdict::Invalid);
+    assert_eq!(check(Level::Regular).verdict, Verdict::Invalid);
+    let sequential = check(Level::Sequential);
     assert_eq!(sequential.verdict, Verdict::Valid);
     assert_eq!(
         sequential.summary,
@@ -45,9 +48,9 @@ fn a_register_is_judged_by_the_level_asked_for() {
 }
 
 proptest! {
-    /// A history that a single copy explains is eventually consistent too.
+    /// A linearizable history is also eventually consistent.
     #[test]
-    fn eventual_is_implied_by_linearizable(values in prop::collection::vec(0..4i64, 1..6)) {
+    fn linearizable_implies_eventual(values in prop::collection::vec(0..4i64, 1..6)) {
         for model in [ModelKind::GSet, ModelKind::Set] {
             let mut history = TestHistory::new();
             let mut all: Vec<i64> = Vec::new();
@@ -59,10 +62,10 @@ proptest! {
                 }
                 history.ok(node, "read", (), all.clone());
             }
-            history.finally();
+            history.start_final_phase();
             history.ok("n0", "read", (), all.clone());
             history.ok("n1", "read", (), all);
-            let result = history.judge(model, Level::Eventual);
+            let result = history.check(model, Level::Eventual);
             prop_assert_eq!(result.verdict, Verdict::Valid, "{:?}", result);
         }
     }

@@ -1,88 +1,92 @@
-//! All wrong values of a container. A rule proves a violation by one value; others may be wrong as
-//! well.
+//! Lists all lost, duplicated and unexpected values of a container. A witness usually covers only
+//! one value, but others may be affected too.
 
 use rustc_hash::FxHashMap;
 
 use crate::judge::explainer::Explainer;
 use crate::model::{ContainerOp, Discipline};
-use crate::recorded::{Val, Values};
-use crate::timed::Timed;
-use crate::words::{counted, listed};
+use crate::recorded::{Val, ValueTable};
+use crate::timed::TimedOp;
+use crate::words::{format_list, pluralize};
 
 type Op = ContainerOp<Val>;
 
-/// Maximum number of values that a finding names.
-const NAMED: usize = 100;
+/// Maximum number of values listed in one message.
+const MAX_LISTED_VALUES: usize = 100;
 
-/// Number of times that a value was put in and taken out.
+/// The number of times that one value was inserted and removed.
 #[derive(Default, Clone, Copy)]
-struct Count {
-    put: u32,
-    /// Number of these puts whose values must have come out, or are lost.
+struct ValueCounts {
+    inserted: u32,
+    /// The number of insertions that need a matching removal. Without one, the value is lost.
     due: u32,
-    taken: u32,
+    removed: u32,
 }
 
-/// Names all values that are lost, that came out too often, or that were never put in. Takes `O(n)`
-/// for n operations.
-pub(super) fn wrong_values(explainer: &Explainer<'_, Op>, discipline: Discipline) -> Vec<String> {
+/// Returns messages that list the values that were lost, removed too often, or never inserted.
+/// Scans the operations in `O(n)` time.
+pub(super) fn describe_wrong_values(
+    explainer: &Explainer<'_, Op>,
+    discipline: Discipline,
+) -> Vec<String> {
     let ops = explainer.ops();
-    let shown_from = missed_from(ops, discipline);
-    let mut counts: FxHashMap<Val, Count> = FxHashMap::default();
+    let cutoff = loss_cutoff(ops, discipline);
+    let mut counts: FxHashMap<Val, ValueCounts> = FxHashMap::default();
     for timed in ops {
         match timed.op {
             Op::Put(value) => {
                 let count = counts.entry(value).or_default();
-                count.put += 1;
-                count.due += u32::from(timed.ret < shown_from);
+                count.inserted += 1;
+                count.due += u32::from(timed.ret < cutoff);
             }
-            Op::Take(value) => counts.entry(value).or_default().taken += 1,
+            Op::Take(value) => counts.entry(value).or_default().removed += 1,
             _ => {}
         }
     }
-    let all = |is_it: fn(&Count) -> bool| -> Vec<Val> {
-        let all = counts.iter().filter(|(_, count)| is_it(count));
+    let values_matching = |predicate: fn(&ValueCounts) -> bool| -> Vec<Val> {
+        let all = counts.iter().filter(|(_, count)| predicate(count));
         all.map(|(value, _)| *value).collect()
     };
-    let lost = all(|count| count.due > count.taken);
-    let unseen = ops.iter().filter(|timed| timed.op == Op::TakeUnseen);
-    let unseen = unseen.count();
-    let perhaps = match unseen {
+    let lost = values_matching(|count| count.due > count.removed);
+    let indeterminate = ops.iter().filter(|timed| timed.op == Op::TakeUnknown);
+    let indeterminate = indeterminate.count();
+    let caveat = match indeterminate {
         0 => String::new(),
         _ => format!(
-            " ({} may account for up to {unseen})",
-            counted(unseen, "indeterminate removal")
+            " ({} may account for up to {indeterminate})",
+            pluralize(indeterminate, "indeterminate removal")
         ),
     };
-    let lost = if unseen < lost.len() {
+    let lost = if indeterminate < lost.len() {
         lost
     } else {
         Vec::new()
     };
     let values = explainer.values();
-    let sentences = [
-        named(values, lost, &format!("were never removed{perhaps}")),
-        named(
+    let messages = [
+        summarize_values(values, lost, &format!("were never removed{caveat}")),
+        summarize_values(
             values,
-            all(|count| count.put > 0 && count.taken > count.put),
+            values_matching(|count| count.inserted > 0 && count.removed > count.inserted),
             "were removed more times than they were added",
         ),
-        named(
+        summarize_values(
             values,
-            all(|count| count.put == 0),
+            values_matching(|count| count.inserted == 0),
             "were removed but never added",
         ),
     ];
-    sentences.into_iter().flatten().collect()
+    messages.into_iter().flatten().collect()
 }
 
-/// Values that were put in before this position have come out, or are lost: a later operation found
-/// the container empty, or took a later value out of a queue.
-fn missed_from(ops: &[Timed<Op>], discipline: Discipline) -> u32 {
-    let nothing = ops.iter().filter(|timed| timed.op == Op::FindNothing);
-    let nothing = nothing.map(|timed| timed.call).max();
-    if discipline != Discipline::First {
-        return nothing.unwrap_or(0);
+/// Returns the history position before which every inserted value must have been removed, or else
+/// is lost. The evidence is a later operation that found the container empty, or that dequeued a
+/// newer value from a FIFO queue.
+fn loss_cutoff(ops: &[TimedOp<Op>], discipline: Discipline) -> u32 {
+    let empty_results = ops.iter().filter(|timed| timed.op == Op::ObserveEmpty);
+    let last_empty = empty_results.map(|timed| timed.call).max();
+    if discipline != Discipline::Fifo {
+        return last_empty.unwrap_or(0);
     }
     let taken = ops.iter().filter_map(|timed| match timed.op {
         Op::Take(value) => Some(value),
@@ -93,22 +97,30 @@ fn missed_from(ops: &[Timed<Op>], discipline: Discipline) -> u32 {
         Op::Put(value) if taken.contains(&value) => Some(timed.call),
         _ => None,
     });
-    passed.chain(nothing).max().unwrap_or(0)
+    passed.chain(last_empty).max().unwrap_or(0)
 }
 
-/// Names several values with the same error. Returns nothing for a single one, which has a proof.
-pub(super) fn named(values: &Values, mut all: Vec<Val>, what: &str) -> Option<String> {
+/// Returns a message that lists values with the same `problem`. Returns `None` for fewer than two
+/// values, because the witness already covers one.
+pub(super) fn summarize_values(
+    values: &ValueTable,
+    mut all: Vec<Val>,
+    problem: &str,
+) -> Option<String> {
     if all.len() < 2 {
         return None;
     }
     all.sort_unstable();
-    let shown = all.iter().take(NAMED).map(|value| values.show(*value));
+    let shown = all
+        .iter()
+        .take(MAX_LISTED_VALUES)
+        .map(|value| values.display(*value));
     let mut shown: Vec<String> = shown.collect();
     let more = all.len() - shown.len();
     shown.extend((more > 0).then(|| format!("{more} more")));
     Some(format!(
-        "In total, {} values {what}: {}.",
+        "In total, {} values {problem}: {}.",
         all.len(),
-        listed(&shown)
+        format_list(&shown)
     ))
 }

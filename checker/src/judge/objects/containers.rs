@@ -2,79 +2,87 @@
 
 use std::slice::from_ref;
 
-use super::{balance, function, too_often};
+use super::{balance, function_name, too_often};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::{Container, ContainerOp, Discipline};
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Kind, Ruling, Witness, bag, more_out, priority_queue, queue, stack};
-use crate::timed::Timed;
-use crate::words::counted;
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{
+    AnomalyKind, FastPathResult, Witness, bag, more_out, priority_queue, queue, stack,
+};
+use crate::timed::TimedOp;
+use crate::words::pluralize;
 
-/// Containers: values are put in (`enqueue`, `push`, `insert`, `put`) and taken out (`dequeue`,
-/// `pop`, `take`). `drain` takes out all of them.
+/// Queues, stacks, priority queues and bags. Values are added with `enqueue`, `push`, `insert` or
+/// `put`, and removed with `dequeue`, `pop` or `take`. `drain` removes all values.
 #[derive(Debug, Clone, Copy)]
 pub struct Containers(Container<Val>);
 
-type Op = ContainerOp<Val>;
+type ModelOp = ContainerOp<Val>;
 
-/// Maximum number of operations whose order is explained. Of more, only the presence of values is.
-const MAX_CHAIN: usize = 6;
-/// Maximum number of values whose presence is explained.
-const MAX_PRESENCES: usize = 12;
+/// Maximum number of stack operations to explain one by one. For larger witnesses, the explanation
+/// only says when each value was present.
+const MAX_EXPLAINED_OPS: usize = 6;
+/// Maximum number of values for which an explanation says when they were present.
+const MAX_EXPLAINED_VALUES: usize = 12;
 
 impl Containers {
-    /// Containers that are initially empty.
+    /// Creates initially empty containers with the given removal order.
     #[must_use]
     pub fn new(discipline: Discipline) -> Self {
         Self(Container::new(discipline))
     }
 
-    /// Checks that a container can hold a value.
-    fn held(&self, history: &History, value: Val) -> Result<Val, String> {
-        if self.0.discipline != Discipline::Greatest || value.as_integer().is_some() {
+    /// Validates that the container can hold `value`. Priority queues accept only integers.
+    fn validate_value(&self, history: &History, value: Val) -> Result<Val, String> {
+        if self.0.discipline != Discipline::Priority || value.as_integer().is_some() {
             return Ok(value);
         }
         Err(format!(
             "priority queue values must be integers, got {}. Replace each value with its rank",
-            history.values.show(value)
+            history.values.display(value)
         ))
     }
 
-    fn take_out(
+    fn parse_removal(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        match recorded.end {
+        match recorded.outcome {
             EventKind::Fail => {}
-            EventKind::Ok if recorded.answer == Val::NULL => intake.did(Op::FindNothing),
-            EventKind::Ok => intake.did(Op::Take(self.held(history, recorded.answer)?)),
-            EventKind::Info | EventKind::Invoke => intake.did(Op::TakeUnseen),
+            EventKind::Ok if recorded.response == Val::NULL => intake.push(ModelOp::ObserveEmpty),
+            EventKind::Ok => intake.push(ModelOp::Take(
+                self.validate_value(history, recorded.response)?,
+            )),
+            EventKind::Info | EventKind::Invoke => intake.push(ModelOp::TakeUnknown),
         }
         Ok(())
     }
 
-    fn drain(
+    fn parse_drain(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        match (recorded.end, history.values.items(recorded.answer)) {
+        match (
+            recorded.outcome,
+            history.values.list_items(recorded.response),
+        ) {
             (EventKind::Fail, _) => {}
             (EventKind::Ok, Some(values)) => {
                 for value in values {
-                    intake.did(Op::Take(self.held(history, *value)?));
+                    intake.push(ModelOp::Take(self.validate_value(history, *value)?));
                 }
                 // A drain ends when the container is empty.
-                intake.did(Op::FindNothing);
+                intake.push(ModelOp::ObserveEmpty);
             }
             (EventKind::Ok, None) => {
-                let shown = history.values.show(recorded.answer);
+                let shown = history.values.display(recorded.response);
                 return Err(format!("a drain must return a list, got {shown}"));
             }
             _ => {
@@ -92,12 +100,12 @@ impl Containers {
 impl Object for Containers {
     type Model = Container<Val>;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         match self.0.discipline {
-            Discipline::First => "queue",
-            Discipline::Last => "stack",
-            Discipline::Greatest => "priority queue",
-            Discipline::Any => "unordered queue",
+            Discipline::Fifo => "queue",
+            Discipline::Lifo => "stack",
+            Discipline::Priority => "priority queue",
+            Discipline::Unordered => "unordered queue",
         }
     }
 
@@ -108,25 +116,29 @@ impl Object for Containers {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        match function(history, recorded) {
+        match function_name(history, recorded) {
             "enqueue" | "push" | "insert" | "put" | "add" | "offer" => {
-                intake.did_unless_failed(Op::Put(self.held(history, recorded.argument)?));
+                intake.push_by_outcome(ModelOp::Put(
+                    self.validate_value(history, recorded.argument)?,
+                ));
             }
             "dequeue" | "pop" | "take" | "poll" | "remove" => {
-                self.take_out(history, recorded, intake)?;
+                self.parse_removal(history, recorded, intake)?;
             }
-            "drain" => self.drain(history, recorded, intake)?,
-            "peek" | "top" if recorded.end == EventKind::Ok => intake.did(match recorded.answer {
-                Val::NULL => Op::FindNothing,
-                value => Op::Peek(self.held(history, value)?),
-            }),
+            "drain" => self.parse_drain(history, recorded, intake)?,
+            "peek" | "top" if recorded.outcome == EventKind::Ok => {
+                intake.push(match recorded.response {
+                    Val::NULL => ModelOp::ObserveEmpty,
+                    value => ModelOp::Peek(self.validate_value(history, value)?),
+                })
+            }
             "peek" | "top" => {}
             other => {
-                let [put, take] = self.words();
-                let noun = self.noun();
+                let [put, take] = self.function_names();
+                let noun = self.type_name();
                 return Err(format!(
                     "unknown {noun} function `{other}` (expected {put}, {take} or peek)"
                 ));
@@ -135,189 +147,209 @@ impl Object for Containers {
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<Op>], with_order: bool) -> Option<Ruling<Op>> {
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ModelOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ModelOp>> {
         match self.0.discipline {
-            Discipline::First => queue::judge(ops, with_order),
-            Discipline::Last => stack::judge(ops, with_order),
-            Discipline::Greatest => priority_queue::judge(ops, with_order),
-            Discipline::Any => bag::judge(ops, with_order),
+            Discipline::Fifo => queue::check(ops, with_order),
+            Discipline::Lifo => stack::check(ops, with_order),
+            Discipline::Priority => priority_queue::check(ops, with_order),
+            Discipline::Unordered => bag::check(ops, with_order),
         }
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         match self.0.discipline {
-            Discipline::First | Discipline::Any => "pairs",
-            Discipline::Last | Discipline::Greatest => "clearing",
+            Discipline::Fifo | Discipline::Unordered => "pairs",
+            Discipline::Lifo | Discipline::Priority => "clearing",
         }
     }
 
-    fn broken(&self, ops: &[Timed<Op>]) -> Option<(&'static str, Witness<Op>)> {
-        Some(("counts", more_out::more_out(ops)?))
+    fn precheck(&self, ops: &[TimedOp<ModelOp>]) -> Option<(&'static str, Witness<ModelOp>)> {
+        Some(("counts", more_out::find_violation(ops)?))
     }
 
-    fn did(&self, op: &Op, values: &Values) -> String {
-        let [put, took] = self.verbs();
+    fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
+        let [put, took] = self.past_tense_verbs();
         match *op {
-            Op::Put(value) => format!("{put} {}", values.show(value)),
-            Op::Take(value) => format!("{took} {}", values.show(value)),
-            Op::Peek(value) => format!("peeked at {}", values.show(value)),
-            Op::FindNothing => format!("found the {} empty", self.noun()),
-            Op::TakeUnseen => format!("{took} an unknown value"),
+            ModelOp::Put(value) => format!("{put} {}", values.display(value)),
+            ModelOp::Take(value) => format!("{took} {}", values.display(value)),
+            ModelOp::Peek(value) => format!("peeked at {}", values.display(value)),
+            ModelOp::ObserveEmpty => format!("found the {} empty", self.type_name()),
+            ModelOp::TakeUnknown => format!("{took} an unknown value"),
         }
     }
 
-    fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let (summary, mut steps) = self.why_of_one(explainer, witness);
-        steps.extend(balance::wrong_values(explainer, self.0.discipline));
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, ModelOp>,
+        witness: &Witness<ModelOp>,
+    ) -> (String, Vec<String>) {
+        let (summary, mut steps) = self.explain_witness(explainer, witness);
+        steps.extend(balance::describe_wrong_values(explainer, self.0.discipline));
         (summary, steps)
     }
 
-    fn state(&self, state: &Vec<Val>, values: &Values) -> Option<String> {
-        let held: Vec<String> = state.iter().map(|value| values.show(*value)).collect();
-        Some(match &held[..] {
+    fn describe_state(&self, state: &Vec<Val>, values: &ValueTable) -> Option<String> {
+        let items: Vec<String> = state.iter().map(|value| values.display(*value)).collect();
+        Some(match &items[..] {
             [] => "was empty".to_owned(),
-            held => format!("held {}", held.join(", ")),
+            items => format!("held {}", items.join(", ")),
         })
     }
 
-    fn conditions(&self) -> &'static [&'static str] {
+    fn precheck_guarantees(&self) -> &'static [&'static str] {
         &["No value was removed more times than it was added."]
     }
 
-    fn reads<'a>(&self, op: &'a Op) -> &'a [Val] {
+    fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
         match op {
-            Op::Take(value) | Op::Peek(value) => from_ref(value),
+            ModelOp::Take(value) | ModelOp::Peek(value) => from_ref(value),
             _ => &[],
         }
     }
 
-    fn alone(&self, op: &Op) -> Option<Val> {
+    fn independent_value(&self, op: &ModelOp) -> Option<Val> {
         match *op {
-            Op::Put(value) | Op::Take(value) | Op::Peek(value) => Some(value),
-            Op::FindNothing | Op::TakeUnseen => None,
+            ModelOp::Put(value) | ModelOp::Take(value) | ModelOp::Peek(value) => Some(value),
+            ModelOp::ObserveEmpty | ModelOp::TakeUnknown => None,
         }
     }
 
-    fn writes(&self, op: &Op) -> Option<Val> {
+    fn written_value(&self, op: &ModelOp) -> Option<Val> {
         match *op {
-            Op::Put(value) => Some(value),
+            ModelOp::Put(value) => Some(value),
             _ => None,
         }
     }
 }
 
 impl Containers {
-    /// Explains the witness of a rule, which mostly concerns one value.
-    fn why_of_one(
+    /// Explains the witness itself, which usually involves a single value.
+    fn explain_witness(
         &self,
-        explainer: &Explainer<'_, Op>,
-        witness: &Witness<Op>,
+        explainer: &Explainer<'_, ModelOp>,
+        witness: &Witness<ModelOp>,
     ) -> (String, Vec<String>) {
-        let [added, _] = self.verbs();
+        let [added, _] = self.past_tense_verbs();
         let (summary, mut steps) = match (witness.kind, &witness.ops[..]) {
-            (Kind::NeverPut | Kind::ThinAir, [take, ..]) => (
+            (AnomalyKind::UnexpectedValue | AnomalyKind::ThinAirRead, [take, ..]) => (
                 format!(
                     "{}, but that value was never {added}.",
                     explainer.describe(*take)
                 ),
                 Vec::new(),
             ),
-            (Kind::TakenTwice, all) if too_often::is_put_often(explainer, all) => {
+            (AnomalyKind::DuplicateTake, all) if too_often::has_multiple_puts(explainer, all) => {
                 too_often::explain(explainer, all)
             }
-            (Kind::TakenTwice, [one, other, put]) => (
+            (AnomalyKind::DuplicateTake, [one, other, put]) => (
                 format!(
                     "{}, but that value was {added} only once ({}).",
-                    // A drain can return both.
-                    match explainer.name(*one) == explainer.name(*other) {
+                    // A single drain can return both duplicates.
+                    match explainer.op_name(*one) == explainer.op_name(*other) {
                         true => format!("{} twice", explainer.describe(*one)),
                         false => explainer.describe_all(&[*one, *other]),
                     },
-                    explainer.name(*put)
+                    explainer.op_name(*put)
                 ),
                 Vec::new(),
             ),
-            (Kind::TakenEarly, [take, put]) => (
+            (AnomalyKind::TakeBeforePut, [take, put]) => (
                 format!(
                     "{} before {} {added} it.",
                     explainer.describe(*take),
-                    explainer.name(*put)
+                    explainer.op_name(*put)
                 ),
                 vec![
-                    explainer.before(*take, *put),
+                    explainer.describe_order(*take, *put),
                     format!("No other operation {added} that value."),
                 ],
             ),
-            (Kind::NotGreatest, [taken, others @ ..]) => (
+            (AnomalyKind::PriorityViolation, [taken, others @ ..]) => (
                 format!(
                     "{}, but a greater value was present.",
                     explainer.describe(*taken)
                 ),
-                presences(explainer, others, *taken),
+                describe_other_lifetimes(explainer, others, *taken),
             ),
-            (Kind::MissedValue, [find, others @ ..]) => (
+            (AnomalyKind::MissedValue, [find, others @ ..]) => (
                 format!(
                     "{}, but it held at least one value throughout that operation.",
                     explainer.describe(*find)
                 ),
-                presences(explainer, others, *find),
+                describe_other_lifetimes(explainer, others, *find),
             ),
-            (kind, all) if self.0.discipline == Discipline::Last => of_stack(explainer, kind, all),
-            (kind, all) => of_queue(explainer, kind, all),
+            (kind, all) if self.0.discipline == Discipline::Lifo => {
+                explain_stack_order(explainer, kind, all)
+            }
+            (kind, all) => explain_queue_order(explainer, kind, all),
         };
-        steps.extend(unseen(explainer, &witness.ops));
+        steps.extend(describe_indeterminate_removals(explainer, &witness.ops));
         (summary, steps)
     }
 
-    /// The past tense of adding and removing a value.
-    fn verbs(&self) -> [&'static str; 2] {
+    /// Returns the past-tense verbs for adding and removing a value.
+    fn past_tense_verbs(&self) -> [&'static str; 2] {
         match self.0.discipline {
-            Discipline::First | Discipline::Any => ["enqueued", "dequeued"],
-            Discipline::Last => ["pushed", "popped"],
-            Discipline::Greatest => ["inserted", "removed"],
+            Discipline::Fifo | Discipline::Unordered => ["enqueued", "dequeued"],
+            Discipline::Lifo => ["pushed", "popped"],
+            Discipline::Priority => ["inserted", "removed"],
         }
     }
 
-    /// The usual names of putting in and taking out.
-    fn words(&self) -> [&'static str; 2] {
+    /// Returns the conventional function names for adding and removing a value.
+    fn function_names(&self) -> [&'static str; 2] {
         match self.0.discipline {
-            Discipline::First | Discipline::Any => ["enqueue", "dequeue"],
-            Discipline::Last => ["push", "pop"],
-            Discipline::Greatest => ["insert", "take"],
+            Discipline::Fifo | Discipline::Unordered => ["enqueue", "dequeue"],
+            Discipline::Lifo => ["push", "pop"],
+            Discipline::Priority => ["insert", "take"],
         }
     }
 }
 
-/// Explains values of a stack that contradict its order.
-fn of_stack(explainer: &Explainer<'_, Op>, kind: Kind, all: &[u32]) -> (String, Vec<String>) {
+/// Explains a violation of LIFO order.
+fn explain_stack_order(
+    explainer: &Explainer<'_, ModelOp>,
+    kind: AnomalyKind,
+    all: &[u32],
+) -> (String, Vec<String>) {
     let summary = match kind {
-        Kind::LostValue => "a value was never popped, although a value below it was.",
+        AnomalyKind::LostValue => "a value was never popped, although a value below it was.",
         _ => "values were not popped in last-in, first-out order.",
     };
-    let steps = if all.len() > MAX_CHAIN {
-        presences_of(explainer, &too_often::puts(explainer, all), all)
+    let steps = if all.len() > MAX_EXPLAINED_OPS {
+        describe_lifetimes(explainer, &too_often::filter_puts(explainer, all), all)
     } else {
-        explainer.sequence(all)
+        explainer.describe_sequence(all)
     };
     (summary.to_owned(), steps)
 }
 
-/// Explains values of a queue that contradict its order.
-fn of_queue(explainer: &Explainer<'_, Op>, kind: Kind, all: &[u32]) -> (String, Vec<String>) {
+/// Explains a violation of FIFO order.
+fn explain_queue_order(
+    explainer: &Explainer<'_, ModelOp>,
+    kind: AnomalyKind,
+    all: &[u32],
+) -> (String, Vec<String>) {
     let value = |op: &u32| match explainer.op(*op).op {
-        Op::Put(value) | Op::Take(value) | Op::Peek(value) => explainer.show(value),
-        Op::FindNothing | Op::TakeUnseen => "another value".to_owned(),
+        ModelOp::Put(value) | ModelOp::Take(value) | ModelOp::Peek(value) => {
+            explainer.format_value(value)
+        }
+        ModelOp::ObserveEmpty | ModelOp::TakeUnknown => "another value".to_owned(),
     };
     let enqueued = |first: &u32, second: &u32| {
         format!(
             "{} and completed before the enqueue of {} ({}) started.",
-            explainer.sentence(*first),
+            explainer.describe_capitalized(*first),
             value(second),
-            explainer.name(*second)
+            explainer.op_name(*second)
         )
     };
     match (kind, all) {
-        (Kind::OutOfOrder, [first, second, taken, late]) => (
+        (AnomalyKind::OutOfOrder, [first, second, taken, late]) => (
             format!(
                 "{}, but {} was still ahead of it in the queue.",
                 explainer.describe(*taken),
@@ -327,12 +359,12 @@ fn of_queue(explainer: &Explainer<'_, Op>, kind: Kind, all: &[u32]) -> (String, 
                 enqueued(first, second),
                 format!(
                     "{}, but started after {} completed.",
-                    explainer.sentence(*late),
-                    explainer.name(*taken)
+                    explainer.describe_capitalized(*late),
+                    explainer.op_name(*taken)
                 ),
             ],
         ),
-        (Kind::LostValue, [first, second, taken, ..]) => (
+        (AnomalyKind::LostValue, [first, second, taken, ..]) => (
             format!(
                 "{}, but {} was ahead of it and was never dequeued.",
                 explainer.describe(*taken),
@@ -340,55 +372,68 @@ fn of_queue(explainer: &Explainer<'_, Op>, kind: Kind, all: &[u32]) -> (String, 
             ),
             vec![enqueued(first, second)],
         ),
-        (_, all) => (explainer.together(all), Vec::new()),
+        (_, all) => (explainer.describe_conflict(all), Vec::new()),
     }
 }
 
-/// Explains the possible effect of indeterminate operations.
-fn unseen(explainer: &Explainer<'_, Op>, ops: &[u32]) -> Option<String> {
-    let is_unseen = |op: &&u32| matches!(explainer.op(**op).op, Op::TakeUnseen);
-    let unseen = ops.iter().filter(is_unseen).count();
-    (unseen > 0).then(|| {
+/// Returns a note that the indeterminate removals in `ops` cannot explain the violation, or `None`
+/// if there are none.
+fn describe_indeterminate_removals(
+    explainer: &Explainer<'_, ModelOp>,
+    ops: &[u32],
+) -> Option<String> {
+    let is_indeterminate = |op: &&u32| matches!(explainer.op(**op).op, ModelOp::TakeUnknown);
+    let count = ops.iter().filter(is_indeterminate).count();
+    (count > 0).then(|| {
         format!(
             "The missing values cannot all be explained by {}.",
-            counted(unseen, "indeterminate removal")
+            pluralize(count, "indeterminate removal")
         )
     })
 }
 
-/// The presence of all values except the one of an operation.
-fn presences(explainer: &Explainer<'_, Op>, ops: &[u32], except: u32) -> Vec<String> {
-    let about = |op: u32| match explainer.op(op).op {
-        Op::Put(value) | Op::Take(value) => Some(value),
+/// Describes when each value in `ops` was present, skipping the value of the operation `except`.
+fn describe_other_lifetimes(
+    explainer: &Explainer<'_, ModelOp>,
+    ops: &[u32],
+    except: u32,
+) -> Vec<String> {
+    let op_value = |op: u32| match explainer.op(op).op {
+        ModelOp::Put(value) | ModelOp::Take(value) => Some(value),
         _ => None,
     };
-    let mut others = too_often::puts(explainer, ops);
-    others.retain(|put| about(*put) != about(except));
-    presences_of(explainer, &others, ops)
+    let mut others = too_often::filter_puts(explainer, ops);
+    others.retain(|put| op_value(*put) != op_value(except));
+    describe_lifetimes(explainer, &others, ops)
 }
 
-/// The presence of values, given their puts: of the first ones, if there are many.
-fn presences_of(explainer: &Explainer<'_, Op>, puts: &[u32], among: &[u32]) -> Vec<String> {
-    let sentences = puts
+/// Describes when the value of each put was present, for at most `MAX_EXPLAINED_VALUES` values.
+fn describe_lifetimes(
+    explainer: &Explainer<'_, ModelOp>,
+    puts: &[u32],
+    among: &[u32],
+) -> Vec<String> {
+    let messages = puts
         .iter()
-        .take(MAX_PRESENCES)
-        .map(|put| presence(explainer, *put, among));
-    let more = puts.len().saturating_sub(MAX_PRESENCES);
-    let more = (more > 0).then(|| format!("The same applies to {}.", counted(more, "more value")));
-    sentences.chain(more).collect()
+        .take(MAX_EXPLAINED_VALUES)
+        .map(|put| describe_lifetime(explainer, *put, among));
+    let more = puts.len().saturating_sub(MAX_EXPLAINED_VALUES);
+    let more =
+        (more > 0).then(|| format!("The same applies to {}.", pluralize(more, "more value")));
+    messages.chain(more).collect()
 }
 
-/// Explains when a value was certainly present.
-fn presence(explainer: &Explainer<'_, Op>, put: u32, among: &[u32]) -> String {
-    let Op::Put(value) = explainer.op(put).op else {
+/// Describes the interval in which the value of `put` must have been in the container.
+fn describe_lifetime(explainer: &Explainer<'_, ModelOp>, put: u32, among: &[u32]) -> String {
+    let ModelOp::Put(value) = explainer.op(put).op else {
         return String::new();
     };
-    let takes = |op: &&u32| explainer.op(**op).op == Op::Take(value);
-    let (value, put) = (explainer.show(value), explainer.name(put));
+    let takes = |op: &&u32| explainer.op(**op).op == ModelOp::Take(value);
+    let (value, put) = (explainer.format_value(value), explainer.op_name(put));
     match among.iter().find(takes) {
         Some(take) => format!(
             "The value {value} was present from the completion of {put} until the start of {}.",
-            explainer.name(*take)
+            explainer.op_name(*take)
         ),
         None => format!("The value {value} was added by {put} and never removed."),
     }

@@ -1,26 +1,26 @@
 //! Counters with add and read.
 
-use super::function;
+use super::function_name;
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::{FinalState, Object};
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::{Counter, CounterOp};
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Kind, Ruling, Witness, counter};
-use crate::timed::Timed;
-use crate::words::counted;
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{AnomalyKind, FastPathResult, Witness, counter};
+use crate::timed::TimedOp;
+use crate::words::pluralize;
 
 /// Counters with the functions `add` (or `inc`, `dec`) and `read`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Counters(Counter);
 
 impl Counters {
-    fn number(history: &History, value: Val) -> Result<i64, String> {
+    fn parse_integer(history: &History, value: Val) -> Result<i64, String> {
         value.as_integer().ok_or_else(|| {
             format!(
                 "counter values must be integers of at most 62 bits, got {}",
-                history.values.show(value)
+                history.values.display(value)
             )
         })
     }
@@ -29,7 +29,7 @@ impl Counters {
 impl Object for Counters {
     type Model = Counter;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "counter"
     }
 
@@ -40,24 +40,24 @@ impl Object for Counters {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, CounterOp>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, CounterOp>,
     ) -> Result<(), String> {
-        let name = function(history, recorded);
+        let name = function_name(history, recorded);
         match name {
             "read" | "r" => {
-                if recorded.end == EventKind::Ok {
-                    let found = Self::number(history, recorded.answer)?;
-                    intake.did(CounterOp::Read(found));
+                if recorded.outcome == EventKind::Ok {
+                    let found = Self::parse_integer(history, recorded.response)?;
+                    intake.push(CounterOp::Read(found));
                 }
             }
             "add" | "inc" | "dec" => {
                 let number = match recorded.argument {
                     Val::NULL => 1,
-                    value => Self::number(history, value)?,
+                    value => Self::parse_integer(history, value)?,
                 };
                 let number = if name == "dec" { -number } else { number };
-                intake.did_unless_failed(CounterOp::Add(number));
+                intake.push_by_outcome(CounterOp::Add(number));
             }
             other => {
                 return Err(format!(
@@ -68,26 +68,30 @@ impl Object for Counters {
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<CounterOp>], with_order: bool) -> Option<Ruling<CounterOp>> {
-        counter::judge(ops, with_order)
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<CounterOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<CounterOp>> {
+        counter::check(ops, with_order)
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         "bounds"
     }
 
-    fn conditions(&self) -> &'static [&'static str] {
+    fn precheck_guarantees(&self) -> &'static [&'static str] {
         &["Every read is within the range of possible totals."]
     }
 
-    fn did(&self, op: &CounterOp, _: &Values) -> String {
+    fn describe_op(&self, op: &CounterOp, _: &ValueTable) -> String {
         match op {
             CounterOp::Add(number) => format!("added {number}"),
             CounterOp::Read(found) => format!("read {found}"),
         }
     }
 
-    fn why(
+    fn explain(
         &self,
         explainer: &Explainer<'_, CounterOp>,
         witness: &Witness<CounterOp>,
@@ -95,33 +99,36 @@ impl Object for Counters {
         let number = |op: &u32| match explainer.op(*op).op {
             CounterOp::Add(number) | CounterOp::Read(number) => i128::from(number),
         };
-        let at_least = |read: &u32, least: i128| {
-            format!("{}, expected at least {least}.", explainer.describe(*read))
+        let at_least = |read: &u32, min: i128| {
+            format!("{}, expected at least {min}.", explainer.describe(*read))
         };
-        let only_grows = "No operation in this history decreases the counter.".to_owned();
+        let monotonic_note = "No operation in this history decreases the counter.".to_owned();
         match (witness.kind, &witness.ops[..]) {
-            (Kind::StaleRead, [first, second]) => (
+            (AnomalyKind::StaleRead, [first, second]) => (
                 at_least(second, number(first)),
-                vec![explainer.did_before(*first, *second), only_grows],
+                vec![
+                    explainer.describe_with_order(*first, *second),
+                    monotonic_note,
+                ],
             ),
-            (Kind::MissedAdd, [first, second, between @ ..]) => {
+            (AnomalyKind::MissedAdd, [first, second, between @ ..]) => {
                 let sum: i128 = between.iter().map(number).sum();
                 let added = format!(
                     "{}, and {} totaling {sum} started and completed between the two reads.",
-                    explainer.sentence(*first),
-                    counted(between.len(), "acknowledged add")
+                    explainer.describe_capitalized(*first),
+                    pluralize(between.len(), "acknowledged add")
                 );
                 (
                     at_least(second, number(first) + sum),
-                    vec![added, only_grows],
+                    vec![added, monotonic_note],
                 )
             }
-            (_, [read, ..]) => bounds(explainer, witness, *read),
+            (_, [read, ..]) => explain_bounds(explainer, witness, *read),
             _ => (String::new(), Vec::new()),
         }
     }
 
-    fn final_states(&self, ops: &[Timed<CounterOp>]) -> Option<Vec<FinalState<i128, CounterOp>>> {
+    fn final_states(&self, ops: &[TimedOp<CounterOp>]) -> Option<Vec<FinalState<i128, CounterOp>>> {
         let sum = ops.iter().try_fold(0i64, |sum, timed| match timed.op {
             CounterOp::Add(number) => sum.checked_add(number),
             CounterOp::Read(_) => Some(sum),
@@ -136,40 +143,42 @@ impl Object for Counters {
         }])
     }
 
-    fn state(&self, state: &i128, _: &Values) -> Option<String> {
+    fn describe_state(&self, state: &i128, _: &ValueTable) -> Option<String> {
         Some(format!("was {state}"))
     }
 }
 
-/// Explains the least or greatest value that a read can find.
-fn bounds(
+/// Explains a read that is below the minimum or above the maximum possible counter value.
+fn explain_bounds(
     explainer: &Explainer<'_, CounterOp>,
     witness: &Witness<CounterOp>,
     read: u32,
 ) -> (String, Vec<String>) {
     let mut sums = [0i128; 2];
     let mut counts = [0usize; 2];
-    for timed in &witness.proof {
+    for timed in &witness.subhistory {
         if let CounterOp::Add(number) = timed.op {
             sums[usize::from(number < 0)] += i128::from(number);
             counts[usize::from(number < 0)] += 1;
         }
     }
-    let (added, taken) = (sums[0], -sums[1]);
-    let (read, limit) = (explainer.describe(read), added - taken);
+    let (added, subtracted) = (sums[0], -sums[1]);
+    let (read, limit) = (explainer.describe(read), added - subtracted);
     let (summary, adds, subtractions) = match witness.kind {
-        Kind::MissedAdd => (
+        AnomalyKind::MissedAdd => (
             format!("{read}, expected at least {limit}."),
             format!(
                 "Before the read started, {} had added {added}.",
-                counted(counts[0], "acknowledged operation")
+                pluralize(counts[0], "acknowledged operation")
             ),
-            format!("At most {taken} could have been subtracted before the read completed."),
+            format!("At most {subtracted} could have been subtracted before the read completed."),
         ),
         _ => (
             format!("{read}, expected at most {limit}."),
             format!("Before the read completed, adds totaling {added} had started."),
-            format!("Before the read started, acknowledged operations had subtracted {taken}."),
+            format!(
+                "Before the read started, acknowledged operations had subtracted {subtracted}."
+            ),
         ),
     };
     let subtractions = (counts[1] > 0).then_some(subtractions);

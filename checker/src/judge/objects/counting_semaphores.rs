@@ -1,36 +1,36 @@
-//! Semaphores whose permits belong to no process.
+//! Counting semaphores, whose permits are not owned by a process.
 
-use super::function;
+use super::function_name;
 use crate::EventKind;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::Model;
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::words::counted;
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::words::pluralize;
 
-/// Semaphores with the functions `acquire` and `release`. Any process may release a permit, also
+/// Semaphores with the functions `acquire` and `release`. Any process may release a permit, even
 /// one that was never acquired (Dijkstra, 1965; `java.util.concurrent.Semaphore`).
 #[derive(Debug, Clone, Copy)]
-pub struct CountingSemaphores(Permits);
+pub struct CountingSemaphores(SemaphoreModel);
 
-/// A number of permits that is never negative.
+/// The model of a counting semaphore. The state is the number of free permits.
 #[derive(Debug, Clone, Copy)]
-pub struct Permits {
-    /// The initial number.
+pub struct SemaphoreModel {
+    /// The initial number of permits.
     pub initial: u32,
 }
 
-/// An operation on a number of permits.
+/// An operation on a counting semaphore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum PermitsOp {
-    /// Takes one.
+pub enum SemaphoreOp {
+    /// Takes a permit. Valid only if one is free.
     Acquire,
-    /// Adds one.
+    /// Adds a permit.
     Release,
 }
 
-impl Model for Permits {
-    type Op = PermitsOp;
+impl Model for SemaphoreModel {
+    type Op = SemaphoreOp;
     type State = u32;
     type Next = Option<u32>;
 
@@ -38,64 +38,64 @@ impl Model for Permits {
         self.initial
     }
 
-    fn step(&self, free: &u32, op: &PermitsOp) -> Option<u32> {
+    fn step(&self, free: &u32, op: &SemaphoreOp) -> Option<u32> {
         match op {
-            PermitsOp::Acquire => free.checked_sub(1),
-            PermitsOp::Release => free.checked_add(1),
+            SemaphoreOp::Acquire => free.checked_sub(1),
+            SemaphoreOp::Release => free.checked_add(1),
         }
     }
 }
 
 impl CountingSemaphores {
-    /// Semaphores with this number of permits.
+    /// Creates semaphores that start with `permits` permits.
     #[must_use]
     pub fn new(permits: u32) -> Self {
-        Self(Permits { initial: permits })
+        Self(SemaphoreModel { initial: permits })
     }
 }
 
 impl Object for CountingSemaphores {
-    type Model = Permits;
+    type Model = SemaphoreModel;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "semaphore"
     }
 
-    fn model(&self) -> &Permits {
+    fn model(&self) -> &SemaphoreModel {
         &self.0
     }
 
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, PermitsOp>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, SemaphoreOp>,
     ) -> Result<(), String> {
-        let op = match function(history, recorded) {
-            "acquire" => PermitsOp::Acquire,
-            "release" => PermitsOp::Release,
+        let op = match function_name(history, recorded) {
+            "acquire" => SemaphoreOp::Acquire,
+            "release" => SemaphoreOp::Release,
             other => {
                 return Err(format!(
                     "unknown semaphore function `{other}` (expected acquire or release)"
                 ));
             }
         };
-        // The answer `false` means that it had no effect.
-        match recorded.end {
-            EventKind::Ok if recorded.answer == Val::FALSE => intake.failed(op),
-            _ => intake.did_unless_failed(op),
+        // A `false` response means that the operation had no effect.
+        match recorded.outcome {
+            EventKind::Ok if recorded.response == Val::FALSE => intake.push_failed(op),
+            _ => intake.push_by_outcome(op),
         }
         Ok(())
     }
 
-    fn did(&self, op: &PermitsOp, _: &Values) -> String {
+    fn describe_op(&self, op: &SemaphoreOp, _: &ValueTable) -> String {
         match op {
-            PermitsOp::Acquire => "acquired a permit".to_owned(),
-            PermitsOp::Release => "released a permit".to_owned(),
+            SemaphoreOp::Acquire => "acquired a permit".to_owned(),
+            SemaphoreOp::Release => "released a permit".to_owned(),
         }
     }
 
-    fn state(&self, free: &u32, _: &Values) -> Option<String> {
-        Some(format!("had {}", counted(*free as usize, "free permit")))
+    fn describe_state(&self, free: &u32, _: &ValueTable) -> Option<String> {
+        Some(format!("had {}", pluralize(*free as usize, "free permit")))
     }
 }

@@ -1,40 +1,40 @@
-//! Queues with two ends.
+//! Double-ended queues.
 
 use std::collections::VecDeque;
 
-use super::function;
+use super::function_name;
 use crate::EventKind;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::{Model, Role};
-use crate::recorded::{History, Recorded, Val, Values};
+use crate::recorded::{History, Op, Val, ValueTable};
 
 /// Deques with the functions `push_front`, `push_back`, `pop_front` and `pop_back`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Deques(Deque);
 
-/// A queue that is initially empty and has two ends.
+/// The model of a double-ended queue, which is initially empty.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Deque;
 
 /// One end of a deque.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Side {
-    /// Where the first value is.
+pub enum DequeEnd {
+    /// The end with the first value.
     Front,
-    /// Where the last value is.
+    /// The end with the last value.
     Back,
 }
 
 /// An operation on a deque.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DequeOp {
-    /// Puts a value in.
-    Push(Side, Val),
-    /// Takes this value out, or finds it empty (`None`).
-    Pop(Side, Option<Val>),
-    /// Takes the next value out, if there is one. The value is unknown.
-    PopUnseen(Side),
+    /// Pushes a value.
+    Push(DequeEnd, Val),
+    /// Pops the given value, or finds the deque empty (`None`).
+    Pop(DequeEnd, Option<Val>),
+    /// An indeterminate pop, which removes an unknown value unless the deque is empty.
+    PopUnknown(DequeEnd),
 }
 
 impl Model for Deque {
@@ -46,26 +46,26 @@ impl Model for Deque {
         VecDeque::new()
     }
 
-    fn step(&self, held: &VecDeque<Val>, op: &DequeOp) -> Option<VecDeque<Val>> {
-        let mut held = held.clone();
-        let pop = |held: &mut VecDeque<Val>, side: &Side| match side {
-            Side::Front => held.pop_front(),
-            Side::Back => held.pop_back(),
+    fn step(&self, state: &VecDeque<Val>, op: &DequeOp) -> Option<VecDeque<Val>> {
+        let mut items = state.clone();
+        let pop = |items: &mut VecDeque<Val>, side: &DequeEnd| match side {
+            DequeEnd::Front => items.pop_front(),
+            DequeEnd::Back => items.pop_back(),
         };
         match op {
-            DequeOp::Push(Side::Front, value) => held.push_front(*value),
-            DequeOp::Push(Side::Back, value) => held.push_back(*value),
-            DequeOp::Pop(side, found) if pop(&mut held, side) != *found => return None,
+            DequeOp::Push(DequeEnd::Front, value) => items.push_front(*value),
+            DequeOp::Push(DequeEnd::Back, value) => items.push_back(*value),
+            DequeOp::Pop(side, found) if pop(&mut items, side) != *found => return None,
             DequeOp::Pop(..) => {}
-            DequeOp::PopUnseen(side) => _ = pop(&mut held, side),
+            DequeOp::PopUnknown(side) => _ = pop(&mut items, side),
         }
-        Some(held)
+        Some(items)
     }
 
     fn role(&self, op: &DequeOp) -> Role {
         match op {
-            DequeOp::Pop(_, None) => Role::Observes,
-            _ => Role::Changes,
+            DequeOp::Pop(_, None) => Role::Observer,
+            _ => Role::Update,
         }
     }
 }
@@ -73,7 +73,7 @@ impl Model for Deque {
 impl Object for Deques {
     type Model = Deque;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "deque"
     }
 
@@ -84,21 +84,21 @@ impl Object for Deques {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, DequeOp>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, DequeOp>,
     ) -> Result<(), String> {
-        let pop = |side| match recorded.end {
+        let pop = |side| match recorded.outcome {
             EventKind::Ok => DequeOp::Pop(
                 side,
-                Some(recorded.answer).filter(|found| *found != Val::NULL),
+                Some(recorded.response).filter(|found| *found != Val::NULL),
             ),
-            _ => DequeOp::PopUnseen(side),
+            _ => DequeOp::PopUnknown(side),
         };
-        intake.did_unless_failed(match function(history, recorded) {
-            "push_front" => DequeOp::Push(Side::Front, recorded.argument),
-            "push_back" => DequeOp::Push(Side::Back, recorded.argument),
-            "pop_front" => pop(Side::Front),
-            "pop_back" => pop(Side::Back),
+        intake.push_by_outcome(match function_name(history, recorded) {
+            "push_front" => DequeOp::Push(DequeEnd::Front, recorded.argument),
+            "push_back" => DequeOp::Push(DequeEnd::Back, recorded.argument),
+            "pop_front" => pop(DequeEnd::Front),
+            "pop_back" => pop(DequeEnd::Back),
             other => {
                 return Err(format!(
                     "unknown deque function `{other}` (expected push_front, push_back, pop_front \
@@ -109,28 +109,28 @@ impl Object for Deques {
         Ok(())
     }
 
-    fn did(&self, op: &DequeOp, values: &Values) -> String {
-        let end = |side: Side| match side {
-            Side::Front => "front",
-            Side::Back => "back",
+    fn describe_op(&self, op: &DequeOp, values: &ValueTable) -> String {
+        let end = |side: DequeEnd| match side {
+            DequeEnd::Front => "front",
+            DequeEnd::Back => "back",
         };
         match *op {
             DequeOp::Push(side, value) => {
-                format!("pushed {} to the {}", values.show(value), end(side))
+                format!("pushed {} to the {}", values.display(value), end(side))
             }
             DequeOp::Pop(side, Some(value)) => {
-                format!("popped {} from the {}", values.show(value), end(side))
+                format!("popped {} from the {}", values.display(value), end(side))
             }
             DequeOp::Pop(_, None) => "found the deque empty".to_owned(),
-            DequeOp::PopUnseen(side) => format!("popped an unknown value from the {}", end(side)),
+            DequeOp::PopUnknown(side) => format!("popped an unknown value from the {}", end(side)),
         }
     }
 
-    fn state(&self, state: &VecDeque<Val>, values: &Values) -> Option<String> {
-        let held: Vec<String> = state.iter().map(|value| values.show(*value)).collect();
-        Some(match &held[..] {
+    fn describe_state(&self, state: &VecDeque<Val>, values: &ValueTable) -> Option<String> {
+        let items: Vec<String> = state.iter().map(|value| values.display(*value)).collect();
+        Some(match &items[..] {
             [] => "was empty".to_owned(),
-            held => format!("held {}", held.join(", ")),
+            items => format!("held {}", items.join(", ")),
         })
     }
 }

@@ -1,48 +1,48 @@
-//! Grow-only sets that are read whole.
+//! Grow-only sets (G-Sets), whose reads return all elements.
 
 use rustc_hash::FxHashSet;
 
-use super::balance::named;
-use super::{function, unwritten};
+use super::balance::summarize_values;
+use super::{format_unwritten_value, function_name};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
-use crate::model::{GrowingSet, GrowingSetOp};
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Kind, Ruling, Witness, grow_set};
-use crate::timed::Timed;
+use crate::judge::parts::OpSink;
+use crate::model::{GrowOnlySet, GrowOnlySetOp};
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{AnomalyKind, FastPathResult, Witness, grow_set};
+use crate::timed::TimedOp;
 
 /// Grow-only sets with the functions `add` and `read`.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct GrowingSets(GrowingSet<Val>);
+pub struct GrowOnlySets(GrowOnlySet<Val>);
 
-type Op = GrowingSetOp<Val>;
+type ModelOp = GrowOnlySetOp<Val>;
 
-/// Maximum number of values named in a sentence.
-const MAX_SHOWN: usize = 8;
+/// Maximum number of values listed in one message.
+const MAX_LISTED_VALUES: usize = 8;
 
-impl Object for GrowingSets {
-    type Model = GrowingSet<Val>;
+impl Object for GrowOnlySets {
+    type Model = GrowOnlySet<Val>;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "set"
     }
 
-    fn model(&self) -> &GrowingSet<Val> {
+    fn model(&self) -> &GrowOnlySet<Val> {
         &self.0
     }
 
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        match function(history, recorded) {
-            "add" | "broadcast" => intake.did_unless_failed(Op::Add(recorded.argument)),
-            "read" | "r" if recorded.end == EventKind::Ok => {
-                intake.did(Op::Read(set_of(history, recorded.answer)?));
+        match function_name(history, recorded) {
+            "add" | "broadcast" => intake.push_by_outcome(ModelOp::Add(recorded.argument)),
+            "read" | "r" if recorded.outcome == EventKind::Ok => {
+                intake.push(ModelOp::Read(parse_set(history, recorded.response)?));
             }
             "read" | "r" => {}
             other => {
@@ -54,122 +54,140 @@ impl Object for GrowingSets {
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<Op>], with_order: bool) -> Option<Ruling<Op>> {
-        grow_set::judge(ops, with_order)
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ModelOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ModelOp>> {
+        grow_set::check(ops, with_order)
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         "snapshots"
     }
 
-    fn did(&self, op: &Op, values: &Values) -> String {
+    fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
         match op {
-            Op::Add(value) => format!("added {}", values.show(*value)),
-            Op::Read(found) => format!("read {}", shown(found, values)),
+            ModelOp::Add(value) => format!("added {}", values.display(*value)),
+            ModelOp::Read(found) => format!("read {}", format_set(found, values)),
         }
     }
 
-    fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let (summary, mut steps) = why_of_one(explainer, witness);
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, ModelOp>,
+        witness: &Witness<ModelOp>,
+    ) -> (String, Vec<String>) {
+        let (summary, mut steps) = explain_witness(explainer, witness);
         let last = witness.ops.iter().max_by_key(|op| explainer.op(**op).call);
-        steps.extend(last.into_iter().flat_map(|op| wrong_values(explainer, *op)));
+        steps.extend(
+            last.into_iter()
+                .flat_map(|op| describe_wrong_values(explainer, *op)),
+        );
         (summary, steps)
     }
 
-    fn reads<'a>(&self, op: &'a Op) -> &'a [Val] {
+    fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
         match op {
-            Op::Read(found) => found,
-            Op::Add(_) => &[],
+            ModelOp::Read(found) => found,
+            ModelOp::Add(_) => &[],
         }
     }
 
-    fn writes(&self, op: &Op) -> Option<Val> {
+    fn written_value(&self, op: &ModelOp) -> Option<Val> {
         match op {
-            Op::Add(value) => Some(*value),
-            Op::Read(_) => None,
+            ModelOp::Add(value) => Some(*value),
+            ModelOp::Read(_) => None,
         }
     }
 }
 
-/// Explains the witness of a rule, which concerns one value or two.
-fn why_of_one(explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
+/// Explains the witness itself, which involves one or two values.
+fn explain_witness(
+    explainer: &Explainer<'_, ModelOp>,
+    witness: &Witness<ModelOp>,
+) -> (String, Vec<String>) {
     let values = explainer.values();
-    let of_proof: Vec<Val> = witness
-        .proof
+    let witness_values: Vec<Val> = witness
+        .subhistory
         .iter()
         .flat_map(|timed| match &timed.op {
-            Op::Add(value) => vec![*value],
-            Op::Read(found) => found.to_vec(),
+            ModelOp::Add(value) => vec![*value],
+            ModelOp::Read(found) => found.to_vec(),
         })
         .collect();
     let has = |op: u32, value: &Val| match &explainer.op(op).op {
-        Op::Read(found) => found.binary_search(value).is_ok(),
-        Op::Add(added) => added == value,
+        ModelOp::Read(found) => found.binary_search(value).is_ok(),
+        ModelOp::Add(added) => added == value,
     };
-    let only = |one: u32, other: u32| {
-        let only = |value: &&Val| has(one, value) && !has(other, value);
-        of_proof.iter().find(only).map(|value| values.show(*value))
+    let first_difference = |one: u32, other: u32| {
+        let is_only_in_one = |value: &&Val| has(one, value) && !has(other, value);
+        witness_values
+            .iter()
+            .find(is_only_in_one)
+            .map(|value| values.display(*value))
     };
     match (witness.kind, &witness.ops[..]) {
-        (Kind::ThinAir, [read, ..]) => (
+        (AnomalyKind::ThinAirRead, [read, ..]) => (
             format!(
                 "{}, but {} was never added.",
                 explainer.describe(*read),
-                unwritten(&GrowingSets::default(), explainer, *read)
+                format_unwritten_value(&GrowOnlySets::default(), explainer, *read)
             ),
             Vec::new(),
         ),
-        (Kind::LongFork, [one, other]) => (
+        (AnomalyKind::LongFork, [one, other]) => (
             format!(
                 "{}, but one result must be a subset of the other.",
                 explainer.describe_all(&witness.ops)
             ),
             vec![format!(
                 "Only {} contains {}, and only {} contains {}.",
-                explainer.name(*one),
-                only(*one, *other).unwrap_or_default(),
-                explainer.name(*other),
-                only(*other, *one).unwrap_or_default()
+                explainer.op_name(*one),
+                first_difference(*one, *other).unwrap_or_default(),
+                explainer.op_name(*other),
+                first_difference(*other, *one).unwrap_or_default()
             )],
         ),
-        (Kind::FutureRead, [read, add]) => (
+        (AnomalyKind::FutureRead, [read, add]) => (
             format!(
                 "{} before {}.",
                 explainer.describe(*read),
                 explainer.describe(*add)
             ),
-            vec![explainer.before(*read, *add)],
+            vec![explainer.describe_order(*read, *add)],
         ),
-        (Kind::StaleRead, [between, later, earlier]) => (
+        (AnomalyKind::StaleRead, [between, later, earlier]) => (
             format!(
                 "{}, which contains {} but not {}.",
                 explainer.describe(*between),
-                only(*earlier, *later).unwrap_or_default(),
-                only(*later, *earlier).unwrap_or_default()
+                first_difference(*earlier, *later).unwrap_or_default(),
+                first_difference(*later, *earlier).unwrap_or_default()
             ),
-            explainer.sequence(&[*later, *earlier]),
+            explainer.describe_sequence(&[*later, *earlier]),
         ),
-        (Kind::StaleRead, [later, earlier]) => (
+        (AnomalyKind::StaleRead, [later, earlier]) => (
             format!(
                 "{}, but the result should contain {}.",
                 explainer.describe(*earlier),
-                only(*later, *earlier).unwrap_or_default()
+                first_difference(*later, *earlier).unwrap_or_default()
             ),
-            vec![explainer.did_before(*later, *earlier)],
+            vec![explainer.describe_with_order(*later, *earlier)],
         ),
-        (_, all) => (explainer.together(all), Vec::new()),
+        (_, all) => (explainer.describe_conflict(all), Vec::new()),
     }
 }
 
-/// Names all values that a read misses, and all that it has out of thin air.
-fn wrong_values(explainer: &Explainer<'_, Op>, read: u32) -> Vec<String> {
+/// Returns messages that list the values missing from a read, and the values in it that were never
+/// added.
+fn describe_wrong_values(explainer: &Explainer<'_, ModelOp>, read: u32) -> Vec<String> {
     let timed = explainer.op(read);
-    let Op::Read(found) = &timed.op else {
+    let ModelOp::Read(found) = &timed.op else {
         return Vec::new();
     };
     let adds = explainer.ops().iter().filter_map(|add| match add.op {
-        Op::Add(value) => Some((value, add.precedes(timed))),
-        Op::Read(_) => None,
+        ModelOp::Add(value) => Some((value, add.precedes(timed))),
+        ModelOp::Read(_) => None,
     });
     let adds: Vec<(Val, bool)> = adds.collect();
     let is_missed =
@@ -177,25 +195,29 @@ fn wrong_values(explainer: &Explainer<'_, Op>, read: u32) -> Vec<String> {
     let missed = adds.iter().filter(is_missed).map(|(value, _)| *value);
     let added: FxHashSet<Val> = adds.iter().map(|(value, _)| *value).collect();
     let thin_air = found.iter().copied().filter(|value| !added.contains(value));
-    let sentences = [
-        named(
+    let messages = [
+        summarize_values(
             explainer.values(),
             missed.collect(),
             "are missing from the read",
         ),
-        named(
+        summarize_values(
             explainer.values(),
             thin_air.collect(),
             "were read but never added",
         ),
     ];
-    sentences.into_iter().flatten().collect()
+    messages.into_iter().flatten().collect()
 }
 
-/// The value of a read: sorted, without duplicates.
-pub(super) fn set_of(history: &History, answer: Val) -> Result<Box<[Val]>, String> {
-    let Some(found) = history.values.items(answer) else {
-        let shown = history.values.show(answer);
+/// Parses the response to a set read into a sorted list.
+///
+/// # Errors
+///
+/// Fails if the response is not a list or contains duplicates.
+pub(super) fn parse_set(history: &History, response: Val) -> Result<Box<[Val]>, String> {
+    let Some(found) = history.values.list_items(response) else {
+        let shown = history.values.display(response);
         return Err(format!("a set read must return a list, got {shown}"));
     };
     let mut found = found.to_vec();
@@ -206,13 +228,13 @@ pub(super) fn set_of(history: &History, answer: Val) -> Result<Box<[Val]>, Strin
     Ok(found.into())
 }
 
-/// Formats a set for a sentence, truncated if it is long.
-pub(super) fn shown(found: &[Val], values: &Values) -> String {
-    let mut sentences: Vec<String> = found.iter().map(|value| values.show(*value)).collect();
-    let more = sentences.len().saturating_sub(MAX_SHOWN);
+/// Formats a set for a message, truncating it after `MAX_LISTED_VALUES` values.
+pub(super) fn format_set(found: &[Val], values: &ValueTable) -> String {
+    let mut items: Vec<String> = found.iter().map(|value| values.display(*value)).collect();
+    let more = items.len().saturating_sub(MAX_LISTED_VALUES);
     if more > 0 {
-        sentences.truncate(MAX_SHOWN);
-        sentences.push(format!("... ({more} more)"));
+        items.truncate(MAX_LISTED_VALUES);
+        items.push(format!("... ({more} more)"));
     }
-    format!("[{}]", sentences.join(", "))
+    format!("[{}]", items.join(", "))
 }

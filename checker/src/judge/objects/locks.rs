@@ -1,67 +1,68 @@
 //! Mutexes and semaphores.
 
-use super::function;
+use super::function_name;
 use crate::EventKind;
-use crate::judge::explainer::{Explainer, capital};
+use crate::judge::explainer::{Explainer, capitalize};
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
-use crate::model::{Held, Lock, LockOp};
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Kind, Ruling, Witness, lock};
-use crate::timed::Timed;
-use crate::words::counted;
+use crate::judge::parts::OpSink;
+use crate::model::{Lock, LockOp, LockState};
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{AnomalyKind, FastPathResult, Witness, lock};
+use crate::timed::TimedOp;
+use crate::words::pluralize;
 
-/// Locks with the functions `acquire` and `release`. A number in the answer to an acquire is its
-/// fencing token.
+/// Locks with the functions `acquire` and `release`. A numeric response to an acquire is treated as
+/// a fencing token.
 #[derive(Debug, Clone, Copy)]
 pub struct Locks {
     model: Lock<u32>,
-    noun: &'static str,
+    type_name: &'static str,
 }
 
-type Op = LockOp<u32>;
+type ModelOp = LockOp<u32>;
 
 impl Locks {
-    /// Locks with this number of permits.
+    /// Creates locks with `permits` permits. Reports call them mutexes if there is one permit, and
+    /// semaphores otherwise.
     #[must_use]
     pub fn new(permits: u32) -> Self {
         Self {
             model: Lock::semaphore(permits),
-            noun: if permits == 1 { "mutex" } else { "semaphore" },
+            type_name: if permits == 1 { "mutex" } else { "semaphore" },
         }
     }
 
-    /// Mutexes that their holder can acquire again.
+    /// Creates reentrant mutexes, which the current holder can acquire again.
     #[must_use]
     pub fn reentrant() -> Self {
         Self {
             model: Lock::reentrant(),
-            noun: "reentrant mutex",
+            type_name: "reentrant mutex",
         }
     }
 
-    /// The same, called semaphores even with one permit.
+    /// Creates locks that reports call semaphores, even if there is only one permit.
     #[must_use]
     pub fn semaphores(permits: u32) -> Self {
         Self {
-            noun: "semaphore",
+            type_name: "semaphore",
             ..Self::new(permits)
         }
     }
 }
 
-/// The fencing token in the answer to an acquire.
-fn token(history: &History, recorded: &Recorded) -> Result<Option<u64>, String> {
-    let answer = recorded.answer;
-    let is_echo = answer == recorded.argument;
-    if recorded.end != EventKind::Ok || is_echo || !history.values.is_number(answer) {
+/// Parses the fencing token in the response to an acquire, if there is one.
+fn parse_fencing_token(history: &History, recorded: &Op) -> Result<Option<u64>, String> {
+    let response = recorded.response;
+    let is_echo = response == recorded.argument;
+    if recorded.outcome != EventKind::Ok || is_echo || !history.values.is_number(response) {
         return Ok(None);
     }
-    let token = answer
+    let token = response
         .as_integer()
         .and_then(|token| u64::try_from(token).ok());
     let token = token.ok_or_else(|| {
-        let shown = history.values.show(answer);
+        let shown = history.values.display(response);
         format!("a fencing token must be an integer from 0 to 2^62, got {shown}")
     });
     token.map(Some)
@@ -70,8 +71,8 @@ fn token(history: &History, recorded: &Recorded) -> Result<Option<u64>, String> 
 impl Object for Locks {
     type Model = Lock<u32>;
 
-    fn noun(&self) -> &'static str {
-        self.noun
+    fn type_name(&self) -> &'static str {
+        self.type_name
     }
 
     fn model(&self) -> &Lock<u32> {
@@ -81,23 +82,23 @@ impl Object for Locks {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
         let by = recorded.process;
-        // The answer `false` means that it had no effect.
-        let mut did = |op| match recorded.end {
-            EventKind::Ok if recorded.answer == Val::FALSE => intake.failed(op),
-            _ => intake.did_unless_failed(op),
+        // A `false` response means that the operation had no effect.
+        let mut record = |op| match recorded.outcome {
+            EventKind::Ok if recorded.response == Val::FALSE => intake.push_failed(op),
+            _ => intake.push_by_outcome(op),
         };
-        match function(history, recorded) {
+        match function_name(history, recorded) {
             "acquire" | "lock" => {
-                let token = token(history, recorded)?;
-                did(Op::Acquire { by, token });
+                let token = parse_fencing_token(history, recorded)?;
+                record(ModelOp::Acquire { process: by, token });
             }
-            "release" | "unlock" => did(Op::Release { by }),
+            "release" | "unlock" => record(ModelOp::Release { process: by }),
             other => {
-                let noun = self.noun();
+                let noun = self.type_name();
                 return Err(format!(
                     "unknown {noun} function `{other}` (expected acquire or release)"
                 ));
@@ -106,107 +107,118 @@ impl Object for Locks {
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<Op>], with_order: bool) -> Option<Ruling<Op>> {
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ModelOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ModelOp>> {
         match self.model.is_reentrant {
             true => None,
-            false => lock::judge(&self.model, ops, with_order),
+            false => lock::check(&self.model, ops, with_order),
         }
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         "zones"
     }
 
-    fn did(&self, op: &Op, _: &Values) -> String {
+    fn describe_op(&self, op: &ModelOp, _: &ValueTable) -> String {
         match op {
-            Op::Acquire { token: None, .. } => "acquired the lock".to_owned(),
-            Op::Acquire {
+            ModelOp::Acquire { token: None, .. } => "acquired the lock".to_owned(),
+            ModelOp::Acquire {
                 token: Some(token), ..
             } => format!("acquired the lock with token {token}"),
-            Op::Release { .. } => "released the lock".to_owned(),
+            ModelOp::Release { .. } => "released the lock".to_owned(),
         }
     }
 
-    fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let by = |op: &u32| match explainer.op(*op).op {
-            Op::Acquire { by, .. } | Op::Release { by } => by,
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, ModelOp>,
+        witness: &Witness<ModelOp>,
+    ) -> (String, Vec<String>) {
+        let holder = |op: &u32| match explainer.op(*op).op {
+            ModelOp::Acquire { process: by, .. } | ModelOp::Release { process: by } => by,
         };
-        let is_one = witness.ops.iter().map(by).is_sorted_by(|a, b| a == b);
-        let (noun, permits) = (self.noun, self.model.permits);
+        let is_single_process = witness.ops.iter().map(holder).is_sorted_by(|a, b| a == b);
+        let (noun, permits) = (self.type_name, self.model.permits);
         let (summary, last) = match (witness.kind, &witness.ops[..]) {
-            (Kind::TooManyHolders, [first, ..]) if is_one && permits == 1 => (
+            (AnomalyKind::TooManyHolders, [first, ..]) if is_single_process && permits == 1 => (
                 format!(
                     "{} acquired the {noun} while already holding it.",
-                    explainer.process(*first)
+                    explainer.process_name(*first)
                 ),
                 "If the lock is reentrant, use `--model reentrant-mutex`.",
             ),
-            (Kind::TooManyHolders, _) => (
+            (AnomalyKind::TooManyHolders, _) => (
                 format!(
                     "the {noun} had more than {} at the same time.",
-                    counted(permits as usize, "holder")
+                    pluralize(permits as usize, "holder")
                 ),
                 "A process holds the lock from the completion of its acquire until the start of \
                  its release.",
             ),
-            (Kind::TokenBackwards, all) => (
-                token_backwards(explainer, all),
+            (AnomalyKind::NonMonotonicToken, all) => (
+                describe_token_regression(explainer, all),
                 "Each acquire must return a greater token than the previous one.",
             ),
-            (_, all) => return self.unheld(explainer, all),
+            (_, all) => return self.explain_invalid_release(explainer, all),
         };
         let step = |op: u32| {
-            let did = self.did(&explainer.op(op).op, explainer.values());
-            capital(&format!(
-                "{} {did} ({}).",
-                explainer.process(op),
-                explainer.name(op)
+            let description = self.describe_op(&explainer.op(op).op, explainer.values());
+            capitalize(&format!(
+                "{} {description} ({}).",
+                explainer.process_name(op),
+                explainer.op_name(op)
             ))
         };
-        let steps = explainer.by_call(&witness.ops).into_iter().map(step);
+        let steps = explainer.sorted_by_call(&witness.ops).into_iter().map(step);
         (summary, steps.chain([last.to_owned()]).collect())
     }
 
-    fn state(&self, state: &Held<u32>, _: &Values) -> Option<String> {
-        state.by.is_empty().then(|| "was free".to_owned())
+    fn describe_state(&self, state: &LockState<u32>, _: &ValueTable) -> Option<String> {
+        state.holders.is_empty().then(|| "was free".to_owned())
     }
 }
 
 impl Locks {
-    /// Explains the release of a lock that the process did not hold, perhaps because it had
-    /// released it before.
-    fn unheld(&self, explainer: &Explainer<'_, Op>, all: &[u32]) -> (String, Vec<String>) {
+    /// Explains a release by a process that did not hold the lock, such as a double release.
+    fn explain_invalid_release(
+        &self,
+        explainer: &Explainer<'_, ModelOp>,
+        all: &[u32],
+    ) -> (String, Vec<String>) {
         let Some((&release, earlier)) = all.split_last() else {
             return (String::new(), Vec::new());
         };
         let summary = format!(
             "{} released the {} ({}) without holding it.",
-            explainer.process(release),
-            self.noun,
-            explainer.name(release)
+            explainer.process_name(release),
+            self.type_name,
+            explainer.op_name(release)
         );
         let steps = match *earlier {
             [acquire, release] => vec![format!(
                 "It had acquired the lock in {} and already released it in {}.",
-                explainer.name(acquire),
-                explainer.name(release)
+                explainer.op_name(acquire),
+                explainer.op_name(release)
             )],
-            _ => explainer.sentences(earlier, &[]),
+            _ => explainer.describe_each(earlier, &[]),
         };
         (summary, steps)
     }
 }
 
 /// Summarizes fencing tokens that do not increase.
-fn token_backwards(explainer: &Explainer<'_, Op>, all: &[u32]) -> String {
+fn describe_token_regression(explainer: &Explainer<'_, ModelOp>, all: &[u32]) -> String {
     let tokens = all.iter().filter_map(|op| match explainer.op(*op).op {
-        Op::Acquire { token, .. } => Some((*op, token?)),
-        Op::Release { .. } => None,
+        ModelOp::Acquire { token, .. } => Some((*op, token?)),
+        ModelOp::Release { .. } => None,
     });
     for (first, old) in tokens.clone() {
         let follows = |op: u32| explainer.op(first).precedes(explainer.op(op));
         if let Some((op, new)) = tokens.clone().find(|(op, new)| *new <= old && follows(*op)) {
-            let name = explainer.name(op);
+            let name = explainer.op_name(op);
             return format!("{name} returned token {new}, expected a token greater than {old}.");
         }
     }

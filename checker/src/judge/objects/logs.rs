@@ -1,84 +1,85 @@
-//! Logs with append, and reads of the whole log or at an offset.
+//! Append-only logs that can be read in full or polled at an offset.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::balance::named;
-use super::{function, unwritten};
+use super::balance::summarize_values;
+use super::{format_unwritten_value, function_name};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::{Log, LogOp};
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Kind, Ruling, Witness, log};
-use crate::timed::Timed;
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{AnomalyKind, FastPathResult, Witness, log};
+use crate::timed::TimedOp;
 
-/// Logs with the functions `append`, `read` and `poll`. An append is answered with its offset or
-/// null, a read with all values in order, and a poll of an offset with the value there, or null.
+/// Logs with the functions `append`, `read` and `poll`. An append returns its offset or null. A
+/// read returns all values in order. A poll returns the value at an offset, or null.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Logs {
     model: Log<Val>,
-    /// Whether an answer is an offset even if it equals the appended value.
+    /// Whether the response to an append is an offset even when it equals the appended value.
     has_offsets: bool,
 }
 
-type Op = LogOp<Val>;
+type ModelOp = LogOp<Val>;
 
-/// Maximum number of values named in a sentence.
-const MAX_SHOWN: usize = 8;
-/// Maximum number of overlapping appends whose offsets can equal their values by chance: clients
-/// cannot foresee offsets.
-const MAX_OVERLAPPING: usize = 10;
+/// Maximum number of values listed in one message.
+const MAX_LISTED_VALUES: usize = 8;
+/// Maximum number of overlapping appends whose offsets could plausibly all equal their values.
+/// Clients cannot predict the offsets of concurrent appends.
+const MAX_OVERLAPPING_APPENDS: usize = 10;
 
 impl Logs {
-    /// Detects whether the answers to appends are offsets.
+    /// Creates logs for a history, detecting whether its appends return offsets.
     ///
-    /// Many clients repeat the value if there is no answer. Answers are taken for repeated values
-    /// if all equal their values, and if they cannot be offsets, or only by an unlikely chance.
-    pub(in crate::judge) fn of(history: &History) -> Self {
-        let is_append = |op: &&Recorded| matches!(function(history, op), "append" | "send");
-        let appends: Vec<&Recorded> = history.ops.iter().filter(is_append).collect();
+    /// Many clients echo the appended value when there is no offset to return. Responses are
+    /// treated as echoes if they all equal their values, and they are either impossible as offsets
+    /// or an unlikely coincidence.
+    pub(in crate::judge) fn from_history(history: &History) -> Self {
+        let is_append = |op: &&Op| matches!(function_name(history, op), "append" | "send");
+        let appends: Vec<&Op> = history.ops.iter().filter(is_append).collect();
         let mut counts: FxHashMap<Val, u32> = FxHashMap::default();
         for op in &appends {
             *counts.entry(op.key).or_default() += 1;
         }
-        let is_answered = |op: &&&Recorded| op.end == EventKind::Ok && op.answer != Val::NULL;
-        let mut answered = appends.iter().filter(is_answered);
-        let mut offsets = answered.clone();
+        let has_response = |op: &&&Op| op.outcome == EventKind::Ok && op.response != Val::NULL;
+        let mut responses = appends.iter().filter(has_response);
+        let mut offsets = responses.clone();
         let overlapping = appends.windows(2).filter(|pair| pair[1].call < pair[0].ret);
-        let has_offsets = answered.any(|op| op.answer != op.argument)
-            || (offsets.all(|op| offset(op.answer).is_some_and(|at| at < counts[&op.key]))
-                && overlapping.count() <= MAX_OVERLAPPING);
+        let has_offsets = responses.any(|op| op.response != op.argument)
+            || (offsets.all(|op| to_offset(op.response).is_some_and(|at| at < counts[&op.key]))
+                && overlapping.count() <= MAX_OVERLAPPING_APPENDS);
         Self {
             has_offsets,
             ..Self::default()
         }
     }
 
-    /// The offset in the answer to an append.
-    fn answered(&self, history: &History, recorded: &Recorded) -> Result<Option<u32>, String> {
-        let answer = recorded.answer;
-        let is_repeated = answer == recorded.argument;
-        match offset(answer) {
-            _ if recorded.end != EventKind::Ok || answer == Val::NULL => Ok(None),
-            _ if is_repeated && !self.has_offsets => Ok(None),
-            None if !is_repeated => Err(format!(
+    /// Parses the offset in the response to an append, if there is one.
+    fn parse_append_offset(&self, history: &History, recorded: &Op) -> Result<Option<u32>, String> {
+        let response = recorded.response;
+        let is_echo = response == recorded.argument;
+        match to_offset(response) {
+            _ if recorded.outcome != EventKind::Ok || response == Val::NULL => Ok(None),
+            _ if is_echo && !self.has_offsets => Ok(None),
+            None if !is_echo => Err(format!(
                 "an append must return its offset or null, got {}",
-                history.values.show(answer)
+                history.values.display(response)
             )),
             offset => Ok(offset),
         }
     }
 }
 
-fn offset(value: Val) -> Option<u32> {
+fn to_offset(value: Val) -> Option<u32> {
     value.as_integer().and_then(|n| u32::try_from(n).ok())
 }
 
 impl Object for Logs {
     type Model = Log<Val>;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "log"
     }
 
@@ -89,34 +90,37 @@ impl Object for Logs {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        let is_ok = recorded.end == EventKind::Ok;
-        let shown = |value| history.values.show(value);
-        match function(history, recorded) {
+        let is_ok = recorded.outcome == EventKind::Ok;
+        let format_value = |value| history.values.display(value);
+        match function_name(history, recorded) {
             "append" | "send" => {
-                intake.did_unless_failed(Op::Append {
+                intake.push_by_outcome(ModelOp::Append {
                     value: recorded.argument,
-                    offset: self.answered(history, recorded)?,
+                    offset: self.parse_append_offset(history, recorded)?,
                 });
             }
             "read" | "poll" if !is_ok => {}
             "read" => {
-                let found = history.values.items(recorded.answer);
+                let found = history.values.list_items(recorded.response);
                 let found = found.ok_or_else(|| {
-                    let found = shown(recorded.answer);
+                    let found = format_value(recorded.response);
                     format!("a log read must return a list, got {found}")
                 })?;
-                intake.did(Op::Read(found.into()));
+                intake.push(ModelOp::Read(found.into()));
             }
             "poll" => {
-                let offset = offset(recorded.argument).ok_or_else(|| {
-                    let asked = shown(recorded.argument);
-                    format!("the value of a poll must be an offset, got {asked}")
+                let offset = to_offset(recorded.argument).ok_or_else(|| {
+                    let argument = format_value(recorded.argument);
+                    format!("the value of a poll must be an offset, got {argument}")
                 })?;
-                let found = (recorded.answer != Val::NULL).then_some(recorded.answer);
-                intake.did(Op::Poll { offset, found });
+                let found = (recorded.response != Val::NULL).then_some(recorded.response);
+                intake.push(ModelOp::Poll {
+                    offset,
+                    value: found,
+                });
             }
             other => {
                 return Err(format!(
@@ -127,133 +131,158 @@ impl Object for Logs {
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<Op>], with_order: bool) -> Option<Ruling<Op>> {
-        log::judge(ops, with_order)
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ModelOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ModelOp>> {
+        log::check(ops, with_order)
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         "places"
     }
 
-    fn did(&self, op: &Op, values: &Values) -> String {
-        let show = |value: &Val| values.show(*value);
+    fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
+        let show = |value: &Val| values.display(*value);
         match op {
-            Op::Append {
+            ModelOp::Append {
                 value,
                 offset: None,
             } => format!("appended {}", show(value)),
-            Op::Append {
+            ModelOp::Append {
                 value,
                 offset: Some(offset),
             } => format!("appended {} at offset {offset}", show(value)),
-            Op::Read(found) => {
-                let mut sentences: Vec<String> = found.iter().take(MAX_SHOWN).map(show).collect();
-                let more = found.len() - sentences.len();
-                sentences.extend((more > 0).then(|| format!("... ({more} more)")));
-                format!("read [{}]", sentences.join(", "))
+            ModelOp::Read(found) => {
+                let mut items: Vec<String> =
+                    found.iter().take(MAX_LISTED_VALUES).map(show).collect();
+                let more = found.len() - items.len();
+                items.extend((more > 0).then(|| format!("... ({more} more)")));
+                format!("read [{}]", items.join(", "))
             }
-            Op::Poll {
+            ModelOp::Poll {
                 offset,
-                found: Some(found),
+                value: Some(found),
             } => format!("found {} at offset {offset}", show(found)),
-            Op::Poll { offset, .. } => format!("found nothing at offset {offset}"),
+            ModelOp::Poll { offset, .. } => format!("found nothing at offset {offset}"),
         }
     }
 
-    fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let all = explainer.by_call(&witness.ops);
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, ModelOp>,
+        witness: &Witness<ModelOp>,
+    ) -> (String, Vec<String>) {
+        let all = explainer.sorted_by_call(&witness.ops);
         let (Some(first), Some(last)) = (witness.ops.get(..1), all.rchunks(1).next()) else {
             return (String::new(), Vec::new());
         };
         let never_appended;
         let (subject, problem) = match witness.kind {
-            Kind::ThinAir => {
-                let value = unwritten(self, explainer, first[0]);
+            AnomalyKind::ThinAirRead => {
+                let value = format_unwritten_value(self, explainer, first[0]);
                 never_appended = format!("but {value} was never appended");
                 (first, &*never_appended)
             }
-            Kind::LongFork => (&all[..], "but one result must be a prefix of the other"),
-            Kind::SamePlace => (&all[..], "which puts two values at the same offset"),
-            Kind::TwoPlaces => (&all[..], "which puts one value at two offsets"),
-            Kind::TooFar => (
+            AnomalyKind::LongFork => (&all[..], "but one result must be a prefix of the other"),
+            AnomalyKind::DuplicateOffset => (&all[..], "which puts two values at the same offset"),
+            AnomalyKind::InconsistentOffsets => (&all[..], "which puts one value at two offsets"),
+            AnomalyKind::OffsetOutOfRange => (
                 first,
                 "but too few values were appended to reach that offset",
             ),
-            Kind::FutureRead => (
+            AnomalyKind::FutureRead => (
                 first,
                 "which includes a value that had not been appended yet",
             ),
-            Kind::OutOfOrder => (
+            AnomalyKind::OutOfOrder => (
                 last,
                 "which contradicts the real-time order of the operations",
             ),
-            Kind::LostValue => (first, "but no offset is left for that value"),
+            AnomalyKind::LostValue => (first, "but no offset is left for that value"),
             _ => (last, "but a value that was appended earlier is missing"),
         };
         let summary = format!("{}, {problem}.", explainer.describe_all(subject));
-        let mut steps = explainer.sentences(&all, subject);
-        steps.extend(misread(explainer.ops(), witness.kind));
+        let mut steps = explainer.describe_each(&all, subject);
+        steps.extend(recording_hint(explainer.ops(), witness.kind));
         let reads = witness.ops.iter().rev().map(|op| explainer.op(*op));
-        steps.extend(reads.into_iter().find_map(|read| missing(explainer, read)));
+        steps.extend(
+            reads
+                .into_iter()
+                .find_map(|read| describe_missing_values(explainer, read)),
+        );
         (summary, steps)
     }
 
-    fn state(&self, state: &Vec<Val>, _: &Values) -> Option<String> {
+    fn describe_state(&self, state: &Vec<Val>, _: &ValueTable) -> Option<String> {
         state.is_empty().then(|| "was empty".to_owned())
     }
 
-    fn reads<'a>(&self, op: &'a Op) -> &'a [Val] {
+    fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
         match op {
-            Op::Read(found) => found,
-            Op::Poll { found, .. } => found.as_slice(),
-            Op::Append { .. } => &[],
+            ModelOp::Read(found) => found,
+            ModelOp::Poll { value: found, .. } => found.as_slice(),
+            ModelOp::Append { .. } => &[],
         }
     }
 
-    fn writes(&self, op: &Op) -> Option<Val> {
+    fn written_value(&self, op: &ModelOp) -> Option<Val> {
         match op {
-            Op::Append { value, .. } => Some(*value),
+            ModelOp::Append { value, .. } => Some(*value),
             _ => None,
         }
     }
 }
 
-/// Names all values that a read misses.
-fn missing(explainer: &Explainer<'_, Op>, read: &Timed<Op>) -> Option<String> {
-    let Op::Read(found) = &read.op else {
+/// Returns a message that lists the values missing from a read, if there are at least two.
+fn describe_missing_values(
+    explainer: &Explainer<'_, ModelOp>,
+    read: &TimedOp<ModelOp>,
+) -> Option<String> {
+    let ModelOp::Read(found) = &read.op else {
         return None;
     };
     let found: FxHashSet<Val> = found.iter().copied().collect();
     let missed = explainer.ops().iter().filter_map(|append| match append.op {
-        Op::Append { value, .. } if append.precedes(read) => Some(value),
+        ModelOp::Append { value, .. } if append.precedes(read) => Some(value),
         _ => None,
     });
     let missed = missed.filter(|value| !found.contains(value)).collect();
-    named(explainer.values(), missed, "are missing from the read")
+    summarize_values(explainer.values(), missed, "are missing from the read")
 }
 
-/// A hint if the history was probably recorded wrongly.
-fn misread(ops: &[Timed<Op>], kind: Kind) -> Option<String> {
-    let is_about_places = matches!(kind, Kind::TooFar | Kind::SamePlace | Kind::TwoPlaces);
+/// Returns a hint if the history was probably recorded with 1-based offsets, or with echoed values
+/// in place of offsets.
+fn recording_hint(ops: &[TimedOp<ModelOp>], kind: AnomalyKind) -> Option<String> {
+    let is_offset_anomaly = matches!(
+        kind,
+        AnomalyKind::OffsetOutOfRange
+            | AnomalyKind::DuplicateOffset
+            | AnomalyKind::InconsistentOffsets
+    );
     let offsets = ops.iter().filter_map(|timed| match timed.op {
-        Op::Append { offset, .. } => offset,
-        Op::Poll { offset, found } => found.map(|_| offset),
-        Op::Read(_) => None,
+        ModelOp::Append { offset, .. } => offset,
+        ModelOp::Poll {
+            offset,
+            value: found,
+        } => found.map(|_| offset),
+        ModelOp::Read(_) => None,
     });
-    if is_about_places && offsets.min() == Some(1) {
+    if is_offset_anomaly && offsets.min() == Some(1) {
         return Some(
             "Offsets start at 0, but the lowest offset in this history is 1. Check whether it was \
              recorded with 1-based offsets."
                 .to_owned(),
         );
     }
-    let mut answered = ops.iter().filter_map(|timed| match timed.op {
-        Op::Append { value, offset } => Some((value, offset?)),
+    let mut appends = ops.iter().filter_map(|timed| match timed.op {
+        ModelOp::Append { value, offset } => Some((value, offset?)),
         _ => None,
     });
-    let is_first = answered.next();
-    let is_repeated = |(value, at): (Val, u32)| offset(value) == Some(at);
-    (is_first.is_some_and(is_repeated) && answered.all(is_repeated)).then(|| {
+    let first = appends.next();
+    let is_echo = |(value, at): (Val, u32)| to_offset(value) == Some(at);
+    (first.is_some_and(is_echo) && appends.all(is_echo)).then(|| {
         "Every append returned the appended value, which Splitbrain treated as an offset. If the \
          response only echoes the value, record `null` instead."
             .to_owned()

@@ -1,4 +1,4 @@
-//! The known kinds of objects.
+//! The built-in implementations of `Object`.
 
 mod balance;
 mod containers;
@@ -23,33 +23,40 @@ pub use containers::Containers;
 pub use counters::Counters;
 pub use counting_semaphores::CountingSemaphores;
 pub use deques::Deques;
-pub use growing_sets::GrowingSets;
+pub use growing_sets::GrowOnlySets;
 pub use locks::Locks;
 pub use logs::Logs;
 pub use registers::{FailedCas, Registers};
 pub use sets::Sets;
-pub(super) use sets::reported_change;
-pub use texts::Texts;
-pub use versions::{LastWriters, MultiValues};
-pub(super) use versions::{clocked, pair, stamped};
+pub(super) use sets::parse_changed_flag;
+pub use texts::Strings;
+pub use versions::{LwwRegisters, MvRegisters};
+pub(super) use versions::{as_pair, parse_clocked, parse_timestamped};
 pub use whole_sets::WholeSets;
 
 use super::explainer::Explainer;
-use super::object::{Object, OpOf};
-use crate::recorded::{History, Recorded, Val};
+use super::object::{Object, ObjectOp};
+use crate::recorded::{History, Op, Val};
 
-/// Returns, for a sentence, the first value that an operation read and no operation wrote.
-fn unwritten<O: Object>(object: &O, explainer: &Explainer<'_, OpOf<O>>, read: u32) -> String {
+/// Formats the first value that `read` observed and that no operation wrote.
+fn format_unwritten_value<O: Object>(
+    object: &O,
+    explainer: &Explainer<'_, ObjectOp<O>>,
+    read: u32,
+) -> String {
     let writes = explainer.ops().iter();
     let written: rustc_hash::FxHashSet<Val> = writes
-        .filter_map(|timed| object.writes(&timed.op))
+        .filter_map(|timed| object.written_value(&timed.op))
         .collect();
-    let mut seen = object.reads(&explainer.op(read).op).iter();
+    let mut seen = object.read_values(&explainer.op(read).op).iter();
     let value = seen.find(|value| !written.contains(value));
-    value.map_or_else(|| "that value".to_owned(), |value| explainer.show(*value))
+    value.map_or_else(
+        || "that value".to_owned(),
+        |value| explainer.format_value(*value),
+    )
 }
 
-/// The name of a recorded operation's function.
-fn function<'a>(history: &'a History, recorded: &Recorded) -> &'a str {
+/// Returns the function name of a recorded operation.
+fn function_name<'a>(history: &'a History, recorded: &Op) -> &'a str {
     &history.functions[usize::from(recorded.function)]
 }

@@ -2,24 +2,24 @@
 
 use std::slice::from_ref;
 
-use super::{function, stale};
+use super::{function_name, stale};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::{FinalState, Object};
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::{Model, Register, RegisterOp, Role};
-use crate::recorded::{CommonFunction, History, Recorded, Val, Values};
-use crate::rules::{Kind, Ruling, Witness, register};
-use crate::timed::Timed;
+use crate::recorded::{CommonFunction, History, Op, Val, ValueTable};
+use crate::rules::{AnomalyKind, FastPathResult, Witness, register};
+use crate::timed::TimedOp;
 
 /// The meaning of a compare-and-set that completed with `fail`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum FailedCas {
-    /// It had no effect, for any reason.
+    /// The operation had no effect, and implies nothing about the register's value.
     #[default]
-    DidNothing,
-    /// It found another value than the expected one.
-    FoundAnother,
+    NoEffect,
+    /// The operation observed a value other than the expected one.
+    Mismatch,
 }
 
 /// Registers with the functions `read`, `write` and `cas`.
@@ -30,10 +30,10 @@ pub struct Registers {
     has_cas: bool,
 }
 
-type Op = RegisterOp<Val>;
+type ModelOp = RegisterOp<Val>;
 
 impl Registers {
-    /// Registers with this initial value.
+    /// Creates compare-and-set registers with the given initial value.
     #[must_use]
     pub fn new(initial: Val, failed_cas: FailedCas) -> Self {
         Self {
@@ -43,7 +43,7 @@ impl Registers {
         }
     }
 
-    /// Registers without compare-and-set.
+    /// Disables compare-and-set, so that parsing a `cas` operation fails.
     #[must_use]
     pub fn without_cas(self) -> Self {
         Self {
@@ -52,48 +52,48 @@ impl Registers {
         }
     }
 
-    // Separate from reads and writes, which are faster without it.
+    // Kept out of line so that the hot path for reads and writes stays small.
     #[inline(never)]
     fn parse_other(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        if recorded.common != CommonFunction::Cas {
-            return Err(unknown(function(history, recorded)));
+        if recorded.common_function != CommonFunction::Cas {
+            return Err(unknown_function_error(function_name(history, recorded)));
         }
         if !self.has_cas {
             return Err(
                 "the register model does not support cas. Use `--model cas-register`".to_owned(),
             );
         }
-        let cas = self.cas(history, recorded)?;
+        let cas = self.parse_cas(history, recorded)?;
         let is_failed = matches!(
             cas,
-            Op::Cas {
+            ModelOp::Cas {
                 succeeded: Some(false),
                 ..
             }
         );
         match self.failed_cas {
-            FailedCas::DidNothing if is_failed => intake.failed(cas),
-            _ => intake.did(cas),
+            FailedCas::NoEffect if is_failed => intake.push_failed(cas),
+            _ => intake.push(cas),
         }
         Ok(())
     }
 
-    fn cas(&self, history: &History, recorded: &Recorded) -> Result<Op, String> {
-        let pair = history.values.items(recorded.argument);
+    fn parse_cas(&self, history: &History, recorded: &Op) -> Result<ModelOp, String> {
+        let pair = history.values.list_items(recorded.argument);
         let Some([from, to]) = pair.and_then(|pair| <&[Val; 2]>::try_from(pair).ok()) else {
-            let shown = history.values.show(recorded.argument);
+            let shown = history.values.display(recorded.argument);
             return Err(format!(
                 "the value of a cas must be [from, to], got {shown}"
             ));
         };
-        // Many clients complete with `ok` and the answer `false`.
-        let is_fail = recorded.end == EventKind::Fail || recorded.answer == Val::FALSE;
-        Ok(Op::Cas {
+        // Many clients record a failed compare-and-set as `ok` with the response `false`.
+        let is_fail = recorded.outcome == EventKind::Fail || recorded.response == Val::FALSE;
+        Ok(ModelOp::Cas {
             from: *from,
             to: *to,
             succeeded: (!recorded.is_indeterminate()).then_some(!is_fail),
@@ -101,14 +101,14 @@ impl Registers {
     }
 }
 
-fn unknown(function: &str) -> String {
+fn unknown_function_error(function: &str) -> String {
     format!("unknown register function `{function}` (expected read, write or cas)")
 }
 
 impl Object for Registers {
     type Model = Register<Val>;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "register"
     }
 
@@ -119,49 +119,53 @@ impl Object for Registers {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        // Whether it reads or writes is unpredictable, so that is decided last, without a branch.
-        let is_read = recorded.common == CommonFunction::Read;
-        if !is_read && recorded.common != CommonFunction::Write {
+        // The mix of reads and writes is unpredictable, so choose between them without a branch.
+        let is_read = recorded.common_function == CommonFunction::Read;
+        if !is_read && recorded.common_function != CommonFunction::Write {
             return self.parse_other(history, recorded, intake);
         }
         let op = if is_read {
-            Op::Read(recorded.answer)
+            ModelOp::Read(recorded.response)
         } else {
-            Op::Write(recorded.argument)
+            ModelOp::Write(recorded.argument)
         };
-        if recorded.end == EventKind::Ok {
-            intake.did(op);
+        if recorded.outcome == EventKind::Ok {
+            intake.push(op);
         } else if !is_read {
-            intake.did_unless_failed(op);
+            intake.push_by_outcome(op);
         }
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<Op>], with_order: bool) -> Option<Ruling<Op>> {
-        register::judge(&self.model, ops, with_order)
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<ModelOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<ModelOp>> {
+        register::check(&self.model, ops, with_order)
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         "zones"
     }
 
-    fn broken(&self, ops: &[Timed<Op>]) -> Option<(&'static str, Witness<Op>)> {
-        Some(("overwrites", register::overwritten(&self.model, ops)?))
+    fn precheck(&self, ops: &[TimedOp<ModelOp>]) -> Option<(&'static str, Witness<ModelOp>)> {
+        Some(("overwrites", register::find_violation(&self.model, ops)?))
     }
 
-    fn conditions(&self) -> &'static [&'static str] {
+    fn precheck_guarantees(&self) -> &'static [&'static str] {
         &["No read returned a value that was never written or was known to have been overwritten."]
     }
 
-    fn did(&self, op: &Op, values: &Values) -> String {
-        let show = |value| values.show(value);
+    fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
+        let show = |value| values.display(value);
         match *op {
-            Op::Read(value) => format!("read {}", show(value)),
-            Op::Write(value) => format!("wrote {}", show(value)),
-            Op::Cas {
+            ModelOp::Read(value) => format!("read {}", show(value)),
+            ModelOp::Write(value) => format!("wrote {}", show(value)),
+            ModelOp::Cas {
                 from,
                 to,
                 succeeded,
@@ -177,10 +181,14 @@ impl Object for Registers {
         }
     }
 
-    fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
-        let found = |op: u32| explainer.show(stale::value_needed(&explainer.op(op).op));
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, ModelOp>,
+        witness: &Witness<ModelOp>,
+    ) -> (String, Vec<String>) {
+        let found = |op: u32| explainer.format_value(stale::expected_value(&explainer.op(op).op));
         match (witness.kind, &witness.ops[..]) {
-            (Kind::ThinAir, [op, ..]) => (
+            (AnomalyKind::ThinAirRead, [op, ..]) => (
                 format!(
                     "{}, but no operation wrote {}.",
                     explainer.describe(*op),
@@ -188,10 +196,10 @@ impl Object for Registers {
                 ),
                 vec![format!(
                     "The initial value is {}.",
-                    explainer.show(self.model.initial)
+                    explainer.format_value(self.model.initial)
                 )],
             ),
-            (Kind::FutureRead, [read, write]) => (
+            (AnomalyKind::FutureRead, [read, write]) => (
                 format!(
                     "{}, but {} had not been written yet.",
                     explainer.describe(*read),
@@ -199,11 +207,11 @@ impl Object for Registers {
                 ),
                 vec![format!(
                     "The first write of that value is {}, which started after {} completed.",
-                    explainer.name(*write),
-                    explainer.name(*read)
+                    explainer.op_name(*write),
+                    explainer.op_name(*read)
                 )],
             ),
-            (Kind::DoubleCas, [one, _]) => (
+            (AnomalyKind::DoubleCas, [one, _]) => (
                 format!(
                     "{}, but only one of them can succeed.",
                     explainer.describe_all(&witness.ops)
@@ -213,7 +221,7 @@ impl Object for Registers {
                     found(*one)
                 )],
             ),
-            (Kind::CasCycle, cycle) => (
+            (AnomalyKind::CasCycle, cycle) => (
                 format!(
                     "{}, but these operations form a cycle. Each depends on a value that was \
                      written only by one of the others.",
@@ -221,22 +229,24 @@ impl Object for Registers {
                 ),
                 Vec::new(),
             ),
-            (Kind::StaleRead, [later, earlier]) => stale::after_cas(explainer, *later, *earlier),
-            (Kind::Overwritten, [finder, other, writers @ ..]) => {
-                stale::overwritten(explainer, *finder, *other, writers, self.model.initial)
+            (AnomalyKind::StaleRead, [later, earlier]) => {
+                stale::explain_stale_after_cas(explainer, *later, *earlier)
             }
-            (_, all) => stale::value_cycle(explainer, all, self.model.initial),
+            (AnomalyKind::OverwrittenRead, [reader, other, writers @ ..]) => {
+                stale::explain_overwritten(explainer, *reader, *other, writers, self.model.initial)
+            }
+            (_, all) => stale::explain_value_cycle(explainer, all, self.model.initial),
         }
     }
 
-    fn final_states(&self, ops: &[Timed<Op>]) -> Option<Vec<FinalState<Val, Op>>> {
-        let changes = |timed: &&Timed<Op>| self.model.role(&timed.op) != Role::Observes;
-        let changes: Vec<&Timed<Op>> = ops.iter().filter(changes).collect();
+    fn final_states(&self, ops: &[TimedOp<ModelOp>]) -> Option<Vec<FinalState<Val, ModelOp>>> {
+        let changes = |timed: &&TimedOp<ModelOp>| self.model.role(&timed.op) != Role::Observer;
+        let changes: Vec<&TimedOp<ModelOp>> = ops.iter().filter(changes).collect();
         let last_call = changes.iter().map(|timed| timed.call).max();
-        // An operation that returned before another one was called was not the last one.
+        // An update that completed before another update was invoked cannot be the last one.
         let may_be_last = changes.iter().filter(|timed| Some(timed.ret) > last_call);
         let mut values: Vec<Val> = may_be_last
-            .map(|timed| stale::value_after(&timed.op))
+            .map(|timed| stale::resulting_value(&timed.op))
             .collect();
         if changes.is_empty() {
             values.push(self.model.initial);
@@ -247,35 +257,35 @@ impl Object for Registers {
             state: value,
             setup: match value == self.model.initial {
                 true => Vec::new(),
-                false => vec![Op::Write(value)],
+                false => vec![ModelOp::Write(value)],
             },
-            probe: Op::Read(value),
+            probe: ModelOp::Read(value),
         };
         Some(values.into_iter().map(final_state).collect())
     }
 
-    fn state(&self, state: &Val, values: &Values) -> Option<String> {
-        Some(format!("held {}", values.show(*state)))
+    fn describe_state(&self, state: &Val, values: &ValueTable) -> Option<String> {
+        Some(format!("held {}", values.display(*state)))
     }
 
-    fn reads<'a>(&self, op: &'a Op) -> &'a [Val] {
-        match stale::value_found(op) {
+    fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
+        match stale::observed_value(op) {
             Some(seen) if *seen != self.model.initial => from_ref(seen),
             _ => &[],
         }
     }
 
-    fn alone(&self, op: &Op) -> Option<Val> {
+    fn independent_value(&self, op: &ModelOp) -> Option<Val> {
         match *op {
-            Op::Read(value) | Op::Write(value) if !self.has_cas => Some(value),
+            ModelOp::Read(value) | ModelOp::Write(value) if !self.has_cas => Some(value),
             _ => None,
         }
     }
 
-    fn writes(&self, op: &Op) -> Option<Val> {
+    fn written_value(&self, op: &ModelOp) -> Option<Val> {
         match *op {
-            Op::Write(value) | Op::Cas { to: value, .. } => Some(value),
-            Op::Read(_) => None,
+            ModelOp::Write(value) | ModelOp::Cas { to: value, .. } => Some(value),
+            ModelOp::Read(_) => None,
         }
     }
 }

@@ -1,23 +1,23 @@
-//! Sets with operations on single elements: each element is judged by itself.
+//! Sets with single-element operations. Each element is checked as an independent object.
 
-use super::function;
+use super::function_name;
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::{Model, SetElement, SetOp};
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Kind, Ruling, Witness, set};
-use crate::timed::Timed;
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{AnomalyKind, FastPathResult, Witness, set};
+use crate::timed::TimedOp;
 
-/// Sets with the functions `add`, `remove` and `contains`.
+/// Sets with the functions `add`, `remove` and `contains`, checked one element at a time.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Sets(SetElement);
 
 impl Object for Sets {
     type Model = SetElement;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "element"
     }
 
@@ -28,36 +28,36 @@ impl Object for Sets {
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, SetOp>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, SetOp>,
     ) -> Result<(), String> {
         let Some(op) = parse_element_op(history, recorded)? else {
             return Ok(());
         };
         let element = recorded.argument;
-        match recorded.end {
-            EventKind::Fail => intake.failed_to(element, op),
-            _ => intake.did_to(element, op),
+        match recorded.outcome {
+            EventKind::Fail => intake.push_failed_for_element(element, op),
+            _ => intake.push_for_element(element, op),
         }
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<SetOp>], with_order: bool) -> Option<Ruling<SetOp>> {
-        set::judge(ops, with_order)
+    fn fast_path(&self, ops: &[TimedOp<SetOp>], with_order: bool) -> Option<FastPathResult<SetOp>> {
+        set::check(ops, with_order)
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         "phases"
     }
 
-    fn did(&self, op: &SetOp, _: &Values) -> String {
+    fn describe_op(&self, op: &SetOp, _: &ValueTable) -> String {
         match op {
             SetOp::Add {
                 was_new: Some(false),
             } => "tried to add the element but found it present",
             SetOp::Add { .. } => "added the element",
             SetOp::Remove {
-                was_there: Some(false),
+                was_present: Some(false),
             } => "tried to remove the element but found it absent",
             SetOp::Remove { .. } => "removed the element",
             SetOp::Contains(true) => "found the element",
@@ -66,32 +66,32 @@ impl Object for Sets {
         .to_owned()
     }
 
-    fn why(
+    fn explain(
         &self,
         explainer: &Explainer<'_, SetOp>,
         witness: &Witness<SetOp>,
     ) -> (String, Vec<String>) {
         match (witness.kind, &witness.ops[..]) {
-            (Kind::ThinAir, [found, ..]) => (
+            (AnomalyKind::ThinAirRead, [found, ..]) => (
                 format!("{}, but it was never added.", explainer.describe(*found)),
                 Vec::new(),
             ),
-            (Kind::TakenTwice, [one, other, rest @ ..]) => (
+            (AnomalyKind::DuplicateTake, [one, other, rest @ ..]) => (
                 format!(
                     "{}, but it was added only once.",
                     explainer.describe_all(&[*one, *other])
                 ),
-                explainer.sentences(rest, &[*one, *other]),
+                explainer.describe_each(rest, &[*one, *other]),
             ),
-            (Kind::FutureRead | Kind::TakenEarly, [early, add]) => (
+            (AnomalyKind::FutureRead | AnomalyKind::TakeBeforePut, [early, add]) => (
                 format!(
                     "{} before {} added it.",
                     explainer.describe(*early),
-                    explainer.name(*add)
+                    explainer.op_name(*add)
                 ),
-                vec![explainer.before(*early, *add)],
+                vec![explainer.describe_order(*early, *add)],
             ),
-            (Kind::SeenAfterRemoval, all) => {
+            (AnomalyKind::SeenAfterRemoval, all) => {
                 let is_removal = |op: &u32| matches!(explainer.op(*op).op, SetOp::Remove { .. });
                 let removals = all.iter().copied().filter(is_removal);
                 let mut pairs =
@@ -104,57 +104,64 @@ impl Object for Sets {
                         format!(
                             "{} after {} had removed it.",
                             explainer.describe(seen),
-                            explainer.name(removal)
+                            explainer.op_name(removal)
                         ),
                         vec![
-                            explainer.before(removal, seen),
+                            explainer.describe_order(removal, seen),
                             "No operation added the element again.".to_owned(),
                         ],
                     ),
-                    None => (explainer.together(all), Vec::new()),
+                    None => (explainer.describe_conflict(all), Vec::new()),
                 }
             }
-            (Kind::MissedValue, [missed, first, rest @ ..]) => (
+            (AnomalyKind::MissedValue, [missed, first, rest @ ..]) => (
                 format!("{}, but it was in the set.", explainer.describe(*missed)),
                 [
-                    vec![explainer.did_before(*first, *missed)],
-                    explainer.sentences(rest, &[*first]),
+                    vec![explainer.describe_with_order(*first, *missed)],
+                    explainer.describe_each(rest, &[*first]),
                     vec!["No operation could have removed it in between.".to_owned()],
                 ]
                 .concat(),
             ),
-            (_, all) => (explainer.together(all), Vec::new()),
+            (_, all) => (explainer.describe_conflict(all), Vec::new()),
         }
     }
 
-    /// The presence of the element is all that can be read.
-    fn reads<'a>(&self, op: &'a SetOp) -> &'a [Val] {
-        if needs_element(op) { &[Val::TRUE] } else { &[] }
+    /// Reports the presence of the element as the value `true`, since nothing else can be read.
+    fn read_values<'a>(&self, op: &'a SetOp) -> &'a [Val] {
+        if requires_presence(op) {
+            &[Val::TRUE]
+        } else {
+            &[]
+        }
     }
 
-    fn writes(&self, op: &SetOp) -> Option<Val> {
+    fn written_value(&self, op: &SetOp) -> Option<Val> {
         matches!(op, SetOp::Add { .. }).then_some(Val::TRUE)
     }
 
-    fn state(&self, is_there: &bool, _: &Values) -> Option<String> {
-        let word = if *is_there { "present" } else { "absent" };
-        Some(format!("was {word}"))
+    fn describe_state(&self, is_present: &bool, _: &ValueTable) -> Option<String> {
+        let presence = if *is_present { "present" } else { "absent" };
+        Some(format!("was {presence}"))
     }
 }
 
-/// Parses an operation on the element in its argument. Returns nothing if it gives no information.
-pub(super) fn parse_element_op(
-    history: &History,
-    recorded: &Recorded,
-) -> Result<Option<SetOp>, String> {
-    let was = reported_change(recorded);
-    Ok(Some(match function(history, recorded) {
-        "add" | "insert" => SetOp::Add { was_new: was },
-        "remove" | "delete" => SetOp::Remove { was_there: was },
-        "contains" if recorded.end != EventKind::Ok => return Ok(None),
-        "contains" => SetOp::Contains(as_bool(recorded.answer).ok_or_else(|| {
-            let shown = history.values.show(recorded.answer);
-            format!("`contains` must return true or false, got {shown}")
+/// Parses an `add`, `remove` or `contains`. Returns `None` for a `contains` that did not succeed.
+///
+/// # Errors
+///
+/// Fails if the function is unknown, or if `contains` did not return a boolean.
+pub(super) fn parse_element_op(history: &History, recorded: &Op) -> Result<Option<SetOp>, String> {
+    let changed = parse_changed_flag(recorded);
+    Ok(Some(match function_name(history, recorded) {
+        "add" | "insert" => SetOp::Add { was_new: changed },
+        "remove" | "delete" => SetOp::Remove {
+            was_present: changed,
+        },
+        "contains" if recorded.outcome != EventKind::Ok => return Ok(None),
+        "contains" => SetOp::Contains(as_bool(recorded.response).ok_or_else(|| {
+            let formatted = history.values.display(recorded.response);
+            format!("`contains` must return true or false, got {formatted}")
         })?),
         other => {
             return Err(format!(
@@ -164,15 +171,17 @@ pub(super) fn parse_element_op(
     }))
 }
 
-/// Whether it is possible only if the element is present.
-pub(super) fn needs_element(op: &SetOp) -> bool {
+/// Returns whether `op` is legal only while the element is in the set.
+pub(super) fn requires_presence(op: &SetOp) -> bool {
     SetElement.step(&false, op).is_none()
 }
 
-/// Whether the operation changed the set, if that was answered. Histories without such answers
-/// repeat the value, which may be true itself.
-pub(in crate::judge) fn reported_change(recorded: &Recorded) -> Option<bool> {
-    as_bool(recorded.answer).filter(|_| recorded.answer != recorded.argument)
+/// Returns whether the operation changed the set, if its response reports that.
+///
+/// A response equal to the argument is ignored: some histories echo the element, which may itself
+/// be a boolean.
+pub(in crate::judge) fn parse_changed_flag(recorded: &Op) -> Option<bool> {
+    as_bool(recorded.response).filter(|_| recorded.response != recorded.argument)
 }
 
 fn as_bool(value: Val) -> Option<bool> {

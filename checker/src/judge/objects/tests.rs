@@ -1,35 +1,35 @@
-//! How recorded operations are parsed, and how violations are explained.
+//! Tests for parsing operations and explaining violations, for each kind of object.
 
 use super::*;
 use crate::Verdict;
 use crate::judge::tests::explain;
-use crate::judge::{Judgement, ModelKind, Object, Settings, UnsupportedOp};
-use crate::model::{Discipline, Held};
-use crate::recorded::{Val, Values, read_notation};
+use crate::judge::{ModelKind, Object, Report, Settings, UnsupportedOp};
+use crate::model::{Discipline, LockState};
+use crate::recorded::{Val, ValueTable, read_diagram};
 use crate::search::Budget;
 
-fn judged(named: ModelKind, picture: &str) -> Result<Judgement, UnsupportedOp> {
-    let (history, error) = read_notation(picture);
-    assert_eq!(error, None, "{picture}");
-    named.judge(&Settings::default(), &history, &Budget::AMPLE)
+fn check_diagram(model: ModelKind, diagram: &str) -> Result<Report, UnsupportedOp> {
+    let (history, error) = read_diagram(diagram);
+    assert_eq!(error, None, "{diagram}");
+    model.check(&Settings::default(), &history, &Budget::DEFAULT)
 }
 
-fn verdict(named: ModelKind, picture: &str) -> Verdict {
-    judged(named, picture).expect(picture).verdict()
+fn verdict(model: ModelKind, diagram: &str) -> Verdict {
+    check_diagram(model, diagram).expect(diagram).verdict()
 }
 
-/// The kind of the only violation.
-fn kind(named: ModelKind, picture: &str) -> &'static str {
-    let judgement = judged(named, picture).expect(picture);
-    let [violation] = &judgement.violations[..] else {
-        panic!("{picture}: {judgement:?}");
+/// Returns the kind of the history's only violation.
+fn violation_kind(model: ModelKind, diagram: &str) -> &'static str {
+    let report = check_diagram(model, diagram).expect(diagram);
+    let [violation] = &report.violations[..] else {
+        panic!("{diagram}: {report:?}");
     };
     violation.kind
 }
 
 #[test]
-fn unsupported_operations_are_refused() {
-    for (named, picture, expected) in [
+fn rejects_unsupported_operations() {
+    for (model, diagram, expected) in [
         (
             ModelKind::Register,
             "0: |- cas [1,2] -|",
@@ -76,14 +76,14 @@ fn unsupported_operations_are_refused() {
             "the value of a poll must be an offset, got \"a\"",
         ),
     ] {
-        let misfit = judged(named, picture).expect_err(picture);
-        assert_eq!((misfit.line, &*misfit.what), (1, expected), "{picture}");
+        let error = check_diagram(model, diagram).expect_err(diagram);
+        assert_eq!((error.line, &*error.message), (1, expected), "{diagram}");
     }
 }
 
 #[test]
-fn indeterminate_operations_are_judged_if_they_may_have_an_effect() {
-    for (named, picture, judged_ops) in [
+fn indeterminate_updates_are_checked_and_reads_ignored() {
+    for (model, diagram, expected_ops) in [
         (ModelKind::Kv, "0: |- write 1 --...", 1),
         (ModelKind::Kv, "0: |- cas [1,2] --...", 1),
         (ModelKind::Kv, "0: |- read --...", 0),
@@ -99,24 +99,24 @@ fn indeterminate_operations_are_judged_if_they_may_have_an_effect() {
         (ModelKind::LwwRegister, "0: |- read --...", 0),
         (ModelKind::MvRegister, "0: |- read --...", 0),
     ] {
-        let judgement = judged(named, picture).expect(picture);
-        assert_eq!(judgement.judged, judged_ops, "{named:?}: {picture}");
+        let report = check_diagram(model, diagram).expect(diagram);
+        assert_eq!(report.checked_ops, expected_ops, "{model:?}: {diagram}");
     }
-    let nothing = "0: |- read null -|";
-    assert_eq!(verdict(ModelKind::MvRegister, nothing), Verdict::Valid);
-    assert_eq!(verdict(ModelKind::LwwRegister, nothing), Verdict::Valid);
+    let null_read = "0: |- read null -|";
+    assert_eq!(verdict(ModelKind::MvRegister, null_read), Verdict::Valid);
+    assert_eq!(verdict(ModelKind::LwwRegister, null_read), Verdict::Valid);
     let drained = "0: |- enqueue 1 -|  |- drain -x  |- drain [1] -|";
     assert_eq!(verdict(ModelKind::Queue, drained), Verdict::Valid);
     let whole = "0: |- read [] -|  |- contains 1 --...";
     assert_eq!(
-        judged(ModelKind::Set, whole).map(|found| found.judged),
+        check_diagram(ModelKind::Set, whole).map(|report| report.checked_ops),
         Ok(1)
     );
 }
 
 #[test]
-fn the_answer_false_means_no_effect() {
-    for (named, picture) in [
+fn false_response_means_no_effect() {
+    for (model, diagram) in [
         (
             ModelKind::CasRegister,
             "0: |- write 1 -|  |- cas [1,2] = false -|  |- read 1 -|",
@@ -130,28 +130,28 @@ fn the_answer_false_means_no_effect() {
             "0: |- acquire -|  |- release = false -|  |- release -|",
         ),
     ] {
-        assert_eq!(verdict(named, picture), Verdict::Valid, "{picture}");
+        assert_eq!(verdict(model, diagram), Verdict::Valid, "{diagram}");
     }
 }
 
 #[test]
-fn priority_queues_hold_integers() {
-    let found = |first: &str, second: &str, taken: &str| {
-        let picture =
+fn priority_queue_requires_integers() {
+    let verdict_for = |first: &str, second: &str, taken: &str| {
+        let diagram =
             format!("0: |- insert {first} -|  |- insert {second} -|  |- take = {taken} -|");
-        judged(ModelKind::PriorityQueue, &picture).map(|judgement| judgement.verdict())
+        check_diagram(ModelKind::PriorityQueue, &diagram).map(|report| report.verdict())
     };
-    assert_eq!(found("-3", "2", "2"), Ok(Verdict::Valid));
-    assert_eq!(found("-3", "2", "-3"), Ok(Verdict::Invalid));
-    let misfit = found("1.5", "2", "2").expect_err("no order");
-    assert!(misfit.what.contains("values must be integers"), "{misfit}");
+    assert_eq!(verdict_for("-3", "2", "2"), Ok(Verdict::Valid));
+    assert_eq!(verdict_for("-3", "2", "-3"), Ok(Verdict::Invalid));
+    let error = verdict_for("1.5", "2", "2").expect_err("priorities must be integers");
+    assert!(error.message.contains("values must be integers"), "{error}");
 }
 
 #[test]
-fn a_drain_leaves_nothing() {
+fn drain_must_return_all_values() {
     let verdict = |rest: &str| {
-        let picture = format!("0: |- enqueue 1 -|  |- enqueue 2 -|  |- drain = {rest} -|");
-        verdict(ModelKind::Queue, &picture)
+        let diagram = format!("0: |- enqueue 1 -|  |- enqueue 2 -|  |- drain = {rest} -|");
+        verdict(ModelKind::Queue, &diagram)
     };
     assert_eq!(verdict("[2,1]"), Verdict::Valid);
     assert_eq!(verdict("[2]"), Verdict::Invalid);
@@ -160,9 +160,9 @@ fn a_drain_leaves_nothing() {
 #[test]
 fn timestamps_may_have_decimals_and_ties() {
     let verdict = |first: &str, second: &str, found: &str| {
-        let picture =
+        let diagram =
             format!("0: |- write [1,{first}] -|  |- write [2,{second}] -|  |- read {found} -|");
-        verdict(ModelKind::LwwRegister, &picture)
+        verdict(ModelKind::LwwRegister, &diagram)
     };
     assert_eq!(
         verdict("1700000000.25", "1700000000.5", "[2,1700000000.5]"),
@@ -179,24 +179,24 @@ fn timestamps_may_have_decimals_and_ties() {
 }
 
 #[test]
-fn the_meaning_of_a_failed_compare_and_set_is_a_setting() {
-    let (history, _) = read_notation("0: |- write 1 -|  |- cas [1,2] -x  |- read 1 -|");
+fn failed_cas_semantics_are_configurable() {
+    let (history, _) = read_diagram("0: |- write 1 -|  |- cas [1,2] -x  |- read 1 -|");
     let verdict = |failed_cas| {
         let settings = Settings {
             failed_cas,
             ..Settings::default()
         };
-        let judgement = ModelKind::CasRegister.judge(&settings, &history, &Budget::AMPLE);
-        judgement.expect("a register").verdict()
+        let report = ModelKind::CasRegister.check(&settings, &history, &Budget::DEFAULT);
+        report.expect("the operations are supported").verdict()
     };
-    assert_eq!(verdict(FailedCas::DidNothing), Verdict::Valid);
-    assert_eq!(verdict(FailedCas::FoundAnother), Verdict::Invalid);
+    assert_eq!(verdict(FailedCas::NoEffect), Verdict::Valid);
+    assert_eq!(verdict(FailedCas::Mismatch), Verdict::Invalid);
 }
 
 #[test]
-fn answers_about_an_element_are_judged() {
-    let verdict = |picture: &str| verdict(ModelKind::Set, picture);
-    // Judged by element, as a grow-only set, and as a whole set.
+fn set_update_responses_are_checked() {
+    let verdict = |diagram: &str| verdict(ModelKind::Set, diagram);
+    // The suffixes make the history be checked per element, as a grow-only set, and as a whole set.
     for rest in [
         "",
         "  |- read [5] -|",
@@ -213,7 +213,7 @@ fn answers_about_an_element_are_judged() {
             set("|- add 5 = true -|  |- add 5 = true -|"),
             Verdict::Invalid
         );
-        // An answer that repeats the element does not say whether it was new.
+        // A response that echoes the element does not say whether the element was new.
         assert_eq!(set("|- add 5 -|  |- add 5 -|"), Verdict::Valid);
     }
     assert_eq!(verdict("0: |- add true -|  |- add true -|"), Verdict::Valid);
@@ -226,36 +226,33 @@ fn answers_about_an_element_are_judged() {
 }
 
 #[test]
-fn elements_are_judged_each_by_itself() {
-    let picture = "
+fn set_elements_are_checked_independently() {
+    let diagram = "
         0: |- add 1 -|  |- add 2 -|  |- remove 1 -|  |- contains 2 = true -|
         1:                |- contains 1 = true -|       |- contains 1 = false -|
     ";
-    let judgement = judged(ModelKind::Set, picture).expect("a set");
-    assert_eq!(
-        (judgement.verdict(), judgement.objects),
-        (Verdict::Valid, 2)
-    );
+    let report = check_diagram(ModelKind::Set, diagram).expect("the operations are supported");
+    assert_eq!((report.verdict(), report.object_count), (Verdict::Valid, 2));
 }
 
 #[test]
-fn an_answer_that_repeats_the_argument_is_none() {
+fn echoed_argument_is_ignored() {
     let tokens = "0: |- acquire = 3 -|  |- release -|  |- acquire = 2 -|";
-    assert_eq!(kind(ModelKind::Mutex, tokens), "token-backwards");
+    assert_eq!(violation_kind(ModelKind::Mutex, tokens), "token-backwards");
     let echoes = "0: |- acquire 3 -|  |- release -|  |- acquire 2 -|";
     assert_eq!(verdict(ModelKind::Mutex, echoes), Verdict::Valid);
     let echoes = "0: |- append 1 -|  |- append 2 -|";
     assert_eq!(verdict(ModelKind::Log, echoes), Verdict::Valid);
-    // Not all answers equal their values, so one that does is an offset.
+    // Some responses differ from their arguments, so all responses are offsets, not echoes.
     let offsets = "0: |- append 1 = 1 -|  |- append 2 = 1 -|";
-    assert_eq!(kind(ModelKind::Log, offsets), "same-place");
+    assert_eq!(violation_kind(ModelKind::Log, offsets), "same-place");
     let wrong = "0: |- append 3 = 1 -|  |- append 2 = 0 -|";
     assert_eq!(verdict(ModelKind::Log, wrong), Verdict::Invalid);
 }
 
 #[test]
-fn aborted_reads_are_found() {
-    for (named, picture) in [
+fn detects_aborted_reads() {
+    for (model, diagram) in [
         (ModelKind::Kv, "0: |- cas [null,1] -x  |- read 1 -|"),
         (ModelKind::Queue, "0: |- enqueue 1 -x  |- dequeue 1 -|"),
         (ModelKind::Queue, "0: |- enqueue 1 -x  |- peek 1 -|"),
@@ -272,11 +269,11 @@ fn aborted_reads_are_found() {
             "0: |- remove 2 -| |- add 1 -x  |- read [1] -|",
         ),
     ] {
-        assert_eq!(kind(named, picture), "aborted-read", "{picture}");
+        assert_eq!(violation_kind(model, diagram), "aborted-read", "{diagram}");
     }
-    // Another add of the same value did not fail.
+    // A second add of 1 succeeded, so reading 1 is not an aborted read.
     let twice = "0: |- add 1 -x  |- add 1 -|  |- read [1,2] -|";
-    assert_eq!(kind(ModelKind::GSet, twice), "thin-air-read");
+    assert_eq!(violation_kind(ModelKind::GSet, twice), "thin-air-read");
     insta::assert_snapshot!(
         explain(ModelKind::GSet, "0: |- add 1 -x  |- add 2 -|  |- read [1,2] -|"), @r"
     aborted-read: Aborted read: op 2 read [1, 2], but that result depends on a failed 
@@ -288,8 +285,8 @@ fn aborted_reads_are_found() {
 }
 
 #[test]
-fn thin_air_reads_are_found_without_a_search() {
-    for (named, picture) in [
+fn detects_thin_air_reads_without_search() {
+    for (model, diagram) in [
         (
             ModelKind::Kv,
             "0: |- write 1 -|  |- write 1 -|  |- read 7 -|",
@@ -308,9 +305,9 @@ fn thin_air_reads_are_found_without_a_search() {
             "0: |- append 1 -|  |- append 1 -|  |- poll 0 = 7 -|",
         ),
     ] {
-        let judgement = judged(named, picture).expect(picture);
-        assert_eq!(judgement.violations.len(), 1, "{picture}");
-        assert_eq!(judgement.methods.get("values"), Some(&1), "{judgement:?}");
+        let report = check_diagram(model, diagram).expect(diagram);
+        assert_eq!(report.violations.len(), 1, "{diagram}");
+        assert_eq!(report.methods.get("values"), Some(&1), "{report:?}");
     }
     insta::assert_snapshot!(explain(ModelKind::Set, "0: |- remove 2 -|  |- read [7] -|"), @r"
     thin-air-read: Unexpected value: op 1 read [7], but 7 was never added.
@@ -319,9 +316,9 @@ fn thin_air_reads_are_found_without_a_search() {
 }
 
 #[test]
-fn a_counter_goes_both_ways() {
-    let picture = "0: |- inc -|  |- add 4 -|  |- dec 2 -|  |- dec -|  |- read 2 -|";
-    assert_eq!(verdict(ModelKind::Counter, picture), Verdict::Valid);
+fn counter_supports_increments_and_decrements() {
+    let diagram = "0: |- inc -|  |- add 4 -|  |- dec 2 -|  |- dec -|  |- read 2 -|";
+    assert_eq!(verdict(ModelKind::Counter, diagram), Verdict::Valid);
     insta::assert_snapshot!(explain(ModelKind::Counter, "
         0: |- add 5 -|  |- add 1 -|  |- read 1 -|
         1:     |- add -2 --...
@@ -343,7 +340,7 @@ fn a_counter_goes_both_ways() {
 }
 
 #[test]
-fn a_token_that_is_not_greater() {
+fn explains_decreasing_fencing_token() {
     insta::assert_snapshot!(
         explain(ModelKind::Mutex, "0: |- acquire = 3 -|  |- release -|  |- acquire = 2 -|"), @r"
     token-backwards: Fencing token out of order: op 2 returned token 2, expected a token 
@@ -357,10 +354,12 @@ fn a_token_that_is_not_greater() {
 }
 
 #[test]
-fn violations_of_a_log_are_explained() {
-    let summary = |picture| {
-        let explanation = explain(ModelKind::Log, picture);
-        let (summary, _) = explanation.split_once("\nops").expect("the operations");
+fn explains_log_violations() {
+    let summary = |diagram| {
+        let explanation = explain(ModelKind::Log, diagram);
+        let (summary, _) = explanation
+            .split_once("\nops")
+            .expect("an `ops` line follows");
         summary.split("\n- ").next().unwrap_or_default().to_owned()
     };
     let all = [
@@ -390,33 +389,54 @@ fn violations_of_a_log_are_explained() {
 }
 
 #[test]
-fn states_are_described() {
-    let mut values = Values::default();
-    let [one, two] = [1, 2].map(|n| values.number(&n.into()));
+fn describes_states() {
+    let mut values = ValueTable::default();
+    let [one, two] = [1, 2].map(|n| values.intern(&n.into()));
     let text = |state: Option<String>| state.unwrap_or_default();
-    assert_eq!(text(Sets::default().state(&true, &values)), "was present");
-    assert_eq!(text(Sets::default().state(&false, &values)), "was absent");
-    assert_eq!(text(Counters::default().state(&7, &values)), "was 7");
-    let sets = WholeSets::default();
-    let set = sets.state(&vec![one, two], &values);
-    assert_eq!(text(set), "held [1, 2]");
-    let stack = Containers::new(Discipline::Last);
-    assert_eq!(text(stack.state(&vec![two, one], &values)), "held 2, 1");
-    assert_eq!(text(stack.state(&vec![], &values)), "was empty");
-    assert_eq!(text(Logs::default().state(&vec![], &values)), "was empty");
-    let held = |by| Held { by, token: None };
     assert_eq!(
-        text(Locks::new(1).state(&held(vec![]), &values)),
+        text(Sets::default().describe_state(&true, &values)),
+        "was present"
+    );
+    assert_eq!(
+        text(Sets::default().describe_state(&false, &values)),
+        "was absent"
+    );
+    assert_eq!(
+        text(Counters::default().describe_state(&7, &values)),
+        "was 7"
+    );
+    let sets = WholeSets::default();
+    let set = sets.describe_state(&vec![one, two], &values);
+    assert_eq!(text(set), "held [1, 2]");
+    let stack = Containers::new(Discipline::Lifo);
+    assert_eq!(
+        text(stack.describe_state(&vec![two, one], &values)),
+        "held 2, 1"
+    );
+    assert_eq!(text(stack.describe_state(&vec![], &values)), "was empty");
+    assert_eq!(
+        text(Logs::default().describe_state(&vec![], &values)),
+        "was empty"
+    );
+    let held = |by| LockState {
+        holders: by,
+        token: None,
+    };
+    assert_eq!(
+        text(Locks::new(1).describe_state(&held(vec![]), &values)),
         "was free"
     );
-    assert_eq!(Locks::new(1).state(&held(vec![3]), &values), None);
-    let register = Registers::new(Val::NULL, FailedCas::DidNothing);
-    assert_eq!(text(register.state(&Val::NULL, &values)), "held null");
+    assert_eq!(Locks::new(1).describe_state(&held(vec![3]), &values), None);
+    let register = Registers::new(Val::NULL, FailedCas::NoEffect);
+    assert_eq!(
+        text(register.describe_state(&Val::NULL, &values)),
+        "held null"
+    );
 }
 
 #[test]
-fn a_judgement_names_the_object_and_the_method() {
-    for (named, picture, noun, method) in [
+fn report_names_object_and_method() {
+    for (model, diagram, noun, method) in [
         (ModelKind::Kv, "0: |- write 1 -|", "register", "zones"),
         (ModelKind::Counter, "0: |- read 1 -|", "counter", "bounds"),
         (ModelKind::GSet, "0: |- add 1 -|", "set", "snapshots"),
@@ -456,15 +476,15 @@ fn a_judgement_names_the_object_and_the_method() {
             "search",
         ),
     ] {
-        let judgement = judged(named, picture).expect(picture);
-        let methods: Vec<&str> = judgement.methods.keys().copied().collect();
-        assert_eq!((judgement.noun, &methods[..]), (noun, &[method][..]));
+        let report = check_diagram(model, diagram).expect(diagram);
+        let methods: Vec<&str> = report.methods.keys().copied().collect();
+        assert_eq!((report.noun, &methods[..]), (noun, &[method][..]));
     }
 }
 
 #[test]
 fn indeterminate_operations_need_no_search() {
-    for (named, valid, invalid) in [
+    for (model, valid, invalid) in [
         (
             ModelKind::Stack,
             "
@@ -520,31 +540,33 @@ fn indeterminate_operations_need_no_search() {
              1: |- add 1 --...",
         ),
     ] {
-        for (picture, verdict) in [(valid, Verdict::Valid), (invalid, Verdict::Invalid)] {
-            let judgement = judged(named, picture).expect(picture);
-            assert_eq!(judgement.verdict(), verdict, "{picture}");
-            assert!(!judgement.methods.contains_key("search"), "{picture}");
+        for (diagram, verdict) in [(valid, Verdict::Valid), (invalid, Verdict::Invalid)] {
+            let report = check_diagram(model, diagram).expect(diagram);
+            assert_eq!(report.verdict(), verdict, "{diagram}");
+            assert!(!report.methods.contains_key("search"), "{diagram}");
         }
     }
 }
 
 #[test]
-fn an_answer_that_may_be_an_offset_is_one() {
+fn plausible_echo_is_treated_as_offset() {
     let both = |rest: &str| {
         format!(
             "0: |- append 0 -| {rest}\n1:   |- append 1 -|\n2: {:40}|- read [1,0] -|",
             ""
         )
     };
-    assert_eq!(kind(ModelKind::Log, &both("")), "two-places");
-    // More than ten clients cannot all have foreseen their offsets.
+    assert_eq!(violation_kind(ModelKind::Log, &both("")), "two-places");
+    // With more than ten overlapping appends, responses that all equal their arguments are treated
+    // as echoes.
     let many: String = (2..14)
         .map(|n| format!("\n{n}: |- append {n} -|"))
         .collect();
     let all = "[1,0,2,3,4,5,6,7,8,9,10,11,12,13]";
     let many = both("").replace("[1,0]", all).replacen("2:", "99:", 1) + &many;
     assert_eq!(verdict(ModelKind::Log, &many), Verdict::Valid);
-    let refused = judged(ModelKind::Log, "0: |- append 1 = -1 -|").expect_err("no offset");
+    let error =
+        check_diagram(ModelKind::Log, "0: |- append 1 = -1 -|").expect_err("negative offset");
     let expected = "an append must return its offset or null, got -1";
-    assert_eq!(refused.what, expected);
+    assert_eq!(error.message, expected);
 }

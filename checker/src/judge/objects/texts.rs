@@ -1,35 +1,35 @@
-//! Texts that are appended to, as in the key-value store of MIT's course on distributed systems.
+//! Appendable strings, as in the key-value store of MIT's distributed systems course (6.5840).
 
 use std::sync::Arc;
 
-use super::function;
+use super::function_name;
 use crate::EventKind;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
+use crate::judge::parts::OpSink;
 use crate::model::{Model, Role};
-use crate::recorded::{History, Recorded, Val, Values};
+use crate::recorded::{History, Op, Val, ValueTable};
 
-/// Texts with the functions `put`, `append` and `get`. A key that was never written holds `""`.
+/// Strings with the functions `put`, `append` and `get`. A key that was never written holds `""`.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Texts(Text);
+pub struct Strings(StringModel);
 
-/// A text that is replaced, appended to and read.
+/// The sequential model of a string that can be replaced, appended to and read.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Text;
+pub struct StringModel;
 
-/// An operation on a text.
+/// An operation on a string.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum TextOp {
-    /// Replaces it.
+pub enum StringOp {
+    /// Replaces the string.
     Put(Arc<str>),
-    /// Appends to it.
+    /// Appends a suffix to the string.
     Append(Arc<str>),
-    /// Reads the whole text.
+    /// A read that returned this string.
     Get(Arc<str>),
 }
 
-impl Model for Text {
-    type Op = TextOp;
+impl Model for StringModel {
+    type Op = StringOp;
     type State = Arc<str>;
     type Next = Option<Arc<str>>;
 
@@ -37,54 +37,54 @@ impl Model for Text {
         "".into()
     }
 
-    fn step(&self, held: &Arc<str>, op: &TextOp) -> Option<Arc<str>> {
+    fn step(&self, state: &Arc<str>, op: &StringOp) -> Option<Arc<str>> {
         match op {
-            TextOp::Put(text) => Some(text.clone()),
-            TextOp::Append(text) => Some(format!("{held}{text}").into()),
-            TextOp::Get(found) => (found == held).then(|| held.clone()),
+            StringOp::Put(text) => Some(text.clone()),
+            StringOp::Append(text) => Some(format!("{state}{text}").into()),
+            StringOp::Get(found) => (found == state).then(|| state.clone()),
         }
     }
 
-    fn role(&self, op: &TextOp) -> Role {
+    fn role(&self, op: &StringOp) -> Role {
         match op {
-            TextOp::Put(_) => Role::Overwrites,
-            TextOp::Append(_) => Role::Changes,
-            TextOp::Get(_) => Role::Observes,
+            StringOp::Put(_) => Role::Overwrite,
+            StringOp::Append(_) => Role::Update,
+            StringOp::Get(_) => Role::Observer,
         }
     }
 }
 
-/// A text, or nothing.
-fn text(history: &History, value: Val) -> Result<Arc<str>, String> {
-    let json = history.values.whole(value);
+/// Parses a JSON string, treating null as the empty string.
+fn parse_string(history: &History, value: Val) -> Result<Arc<str>, String> {
+    let json = history.values.to_json(value);
     let text = serde_json::from_str::<Option<String>>(&json);
     let text = text.map_err(|_| format!("values must be strings, got {json}"))?;
     Ok(text.unwrap_or_default().into())
 }
 
-impl Object for Texts {
-    type Model = Text;
+impl Object for Strings {
+    type Model = StringModel;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "text"
     }
 
-    fn model(&self) -> &Text {
+    fn model(&self) -> &StringModel {
         &self.0
     }
 
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, TextOp>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, StringOp>,
     ) -> Result<(), String> {
-        let argument = || text(history, recorded.argument);
-        match function(history, recorded) {
-            "put" | "write" => intake.did_unless_failed(TextOp::Put(argument()?)),
-            "append" => intake.did_unless_failed(TextOp::Append(argument()?)),
-            "get" | "read" if recorded.end == EventKind::Ok => {
-                intake.did(TextOp::Get(text(history, recorded.answer)?));
+        let argument = || parse_string(history, recorded.argument);
+        match function_name(history, recorded) {
+            "put" | "write" => intake.push_by_outcome(StringOp::Put(argument()?)),
+            "append" => intake.push_by_outcome(StringOp::Append(argument()?)),
+            "get" | "read" if recorded.outcome == EventKind::Ok => {
+                intake.push(StringOp::Get(parse_string(history, recorded.response)?));
             }
             "get" | "read" => {}
             other => {
@@ -96,15 +96,15 @@ impl Object for Texts {
         Ok(())
     }
 
-    fn did(&self, op: &TextOp, _: &Values) -> String {
+    fn describe_op(&self, op: &StringOp, _: &ValueTable) -> String {
         match op {
-            TextOp::Put(text) => format!("wrote {text:?}"),
-            TextOp::Append(text) => format!("appended {text:?}"),
-            TextOp::Get(text) => format!("read {text:?}"),
+            StringOp::Put(text) => format!("wrote {text:?}"),
+            StringOp::Append(text) => format!("appended {text:?}"),
+            StringOp::Get(text) => format!("read {text:?}"),
         }
     }
 
-    fn state(&self, state: &Arc<str>, _: &Values) -> Option<String> {
+    fn describe_state(&self, state: &Arc<str>, _: &ValueTable) -> Option<String> {
         Some(format!("held {state:?}"))
     }
 }

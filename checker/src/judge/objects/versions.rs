@@ -1,97 +1,103 @@
-//! Registers whose values have versions.
+//! Registers with versioned values: last-writer-wins and multi-value registers.
 
 use serde_json::Value;
 
-use super::function;
+use super::function_name;
 use crate::EventKind;
-use crate::integer;
+use crate::json_integer;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
-use crate::model::{Clocked, LastWriter, MultiValue, Stamped, VersionedOp};
-use crate::recorded::{History, Recorded, Val, Values};
+use crate::judge::parts::OpSink;
+use crate::model::{LwwEntry, LwwModel, MultiValueEntry, MultiValueModel, VersionedOp};
+use crate::recorded::{History, Op, Val, ValueTable};
 use crate::rules::multi_value::is_covered;
-use crate::rules::{Kind, Ruling, Witness, last_writer, multi_value};
-use crate::run::mv_register::Clock;
-use crate::timed::Timed;
+use crate::rules::{AnomalyKind, FastPathResult, Witness, last_writer, multi_value};
+use crate::run::mv_register::VectorClock;
+use crate::timed::TimedOp;
 
 /// Last-writer-wins registers: `write` and `read` have the value `[value, timestamp]`.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct LastWriters(LastWriter<Entry>);
+pub struct LwwRegisters(LwwModel<TimestampedValue>);
 
-/// A value with its timestamp, as it was written.
+/// A value and its timestamp, in the form in which the history recorded them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Entry {
+pub struct TimestampedValue {
     value: Val,
     timestamp: Val,
 }
 
-type StampedOp = VersionedOp<Stamped<Entry>, Option<Stamped<Entry>>>;
-type ClockedOp = VersionedOp<Clocked<Val>, Vec<Clocked<Val>>>;
+type StampedOp = VersionedOp<LwwEntry<TimestampedValue>, Option<LwwEntry<TimestampedValue>>>;
+type ClockedOp = VersionedOp<MultiValueEntry<Val>, Vec<MultiValueEntry<Val>>>;
 
-/// Multi-value registers: `write` has the value `[value, clock]`, with a list of numbers as the
-/// clock; `read` answers a list of these.
+/// Multi-value registers: `write` takes `[value, clock]`, where the vector clock is a list of
+/// integers, and `read` returns a list of such pairs.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct MultiValues(MultiValue<Val>);
+pub struct MvRegisters(MultiValueModel<Val>);
 
-impl Object for LastWriters {
-    type Model = LastWriter<Entry>;
+impl Object for LwwRegisters {
+    type Model = LwwModel<TimestampedValue>;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "register"
     }
 
-    fn model(&self) -> &LastWriter<Entry> {
+    fn model(&self) -> &LwwModel<TimestampedValue> {
         &self.0
     }
 
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, StampedOp>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, StampedOp>,
     ) -> Result<(), String> {
-        match function(history, recorded) {
+        match function_name(history, recorded) {
             "write" => {
-                let version = stamped(history, recorded.argument)?;
-                intake.did_unless_failed(VersionedOp::Write(version));
+                let version = parse_timestamped(history, recorded.argument)?;
+                intake.push_by_outcome(VersionedOp::Write(version));
             }
-            "read" if recorded.end != EventKind::Ok => {}
-            "read" if recorded.answer == Val::NULL => intake.did(VersionedOp::Read(None)),
+            "read" if recorded.outcome != EventKind::Ok => {}
+            "read" if recorded.response == Val::NULL => intake.push(VersionedOp::Read(None)),
             "read" => {
-                let version = stamped(history, recorded.answer)?;
-                intake.did(VersionedOp::Read(Some(version)));
+                let version = parse_timestamped(history, recorded.response)?;
+                intake.push(VersionedOp::Read(Some(version)));
             }
-            other => return Err(unknown_function(other)),
+            other => return Err(unknown_function_error(other)),
         }
         Ok(())
     }
 
-    fn rule(&self, ops: &[Timed<StampedOp>], with_order: bool) -> Option<Ruling<StampedOp>> {
-        last_writer::judge(ops, with_order)
+    fn fast_path(
+        &self,
+        ops: &[TimedOp<StampedOp>],
+        with_order: bool,
+    ) -> Option<FastPathResult<StampedOp>> {
+        last_writer::check(ops, with_order)
     }
 
-    fn rule_name(&self) -> &'static str {
+    fn fast_path_name(&self) -> &'static str {
         "timestamps"
     }
 
-    fn why(
+    fn explain(
         &self,
         explainer: &Explainer<'_, StampedOp>,
         witness: &Witness<StampedOp>,
     ) -> (String, Vec<String>) {
         match (witness.kind, &witness.ops[..]) {
-            (Kind::FutureRead, [read, write]) => before_written(explainer, *read, *write),
-            (Kind::StaleRead, [read, newer, late @ ..]) => {
-                stale_version(explainer, *read, *newer, late)
+            (AnomalyKind::FutureRead, [read, write]) => {
+                explain_future_read(explainer, *read, *write)
             }
-            (_, all) => never_written(explainer, all),
+            (AnomalyKind::StaleRead, [read, newer, late @ ..]) => {
+                explain_stale_version(explainer, *read, *newer, late)
+            }
+            (_, all) => explain_unwritten_version(explainer, all),
         }
     }
 
-    fn did(&self, op: &StampedOp, values: &Values) -> String {
-        let show = |(_, entry): &Stamped<Entry>| {
-            let [value, timestamp] = [entry.value, entry.timestamp].map(|val| values.show(val));
+    fn describe_op(&self, op: &StampedOp, values: &ValueTable) -> String {
+        let show = |(_, entry): &LwwEntry<TimestampedValue>| {
+            let [value, timestamp] = [entry.value, entry.timestamp].map(|val| values.display(val));
             format!("{value} with timestamp {timestamp}")
         };
         match op {
@@ -102,84 +108,86 @@ impl Object for LastWriters {
     }
 }
 
-impl Object for MultiValues {
-    type Model = MultiValue<Val>;
+impl Object for MvRegisters {
+    type Model = MultiValueModel<Val>;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "register"
     }
 
-    fn model(&self) -> &MultiValue<Val> {
+    fn model(&self) -> &MultiValueModel<Val> {
         &self.0
     }
 
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, ClockedOp>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, ClockedOp>,
     ) -> Result<(), String> {
-        match function(history, recorded) {
+        match function_name(history, recorded) {
             "write" => {
-                let version = clocked(history, recorded.argument)?;
-                intake.did_unless_failed(VersionedOp::Write(version));
+                let version = parse_clocked(history, recorded.argument)?;
+                intake.push_by_outcome(VersionedOp::Write(version));
             }
-            "read" if recorded.end != EventKind::Ok => {}
+            "read" if recorded.outcome != EventKind::Ok => {}
             "read" => {
-                let answer = recorded.answer;
-                let items = match history.values.items(answer) {
+                let response = recorded.response;
+                let items = match history.values.list_items(response) {
                     Some(items) => items,
-                    None if answer == Val::NULL => &[],
+                    None if response == Val::NULL => &[],
                     None => {
-                        let shown = history.values.show(answer);
+                        let formatted = history.values.display(response);
                         return Err(format!(
-                            "a read must return a list of versions, got {shown}"
+                            "a read must return a list of versions, got {formatted}"
                         ));
                     }
                 };
-                let found = items.iter().map(|item| clocked(history, *item));
-                let mut found: Vec<Clocked<Val>> = found.collect::<Result<_, _>>()?;
+                let found = items.iter().map(|item| parse_clocked(history, *item));
+                let mut found: Vec<MultiValueEntry<Val>> = found.collect::<Result<_, _>>()?;
                 found.sort_unstable();
-                intake.did(VersionedOp::Read(found));
+                intake.push(VersionedOp::Read(found));
             }
-            other => return Err(unknown_function(other)),
+            other => return Err(unknown_function_error(other)),
         }
         Ok(())
     }
 
-    fn broken(&self, ops: &[Timed<ClockedOp>]) -> Option<(&'static str, Witness<ClockedOp>)> {
-        Some(("versions", multi_value::broken(ops)?))
+    fn precheck(&self, ops: &[TimedOp<ClockedOp>]) -> Option<(&'static str, Witness<ClockedOp>)> {
+        Some(("versions", multi_value::find_violation(ops)?))
     }
 
-    fn why(
+    fn explain(
         &self,
         explainer: &Explainer<'_, ClockedOp>,
         witness: &Witness<ClockedOp>,
     ) -> (String, Vec<String>) {
         match (witness.kind, &witness.ops[..]) {
-            (Kind::StaleRead, [read, before]) => missed(explainer, *read, *before),
-            (_, all) => never_written(explainer, all),
+            (AnomalyKind::StaleRead, [read, before]) => {
+                explain_missed_version(explainer, *read, *before)
+            }
+            (_, all) => explain_unwritten_version(explainer, all),
         }
     }
 
-    fn did(&self, op: &ClockedOp, values: &Values) -> String {
-        let show = |version: &Clocked<Val>| at_clock(version, values);
+    fn describe_op(&self, op: &ClockedOp, values: &ValueTable) -> String {
+        let show = |version: &MultiValueEntry<Val>| format_version(version, values);
         match op {
             VersionedOp::Write(version) => format!("wrote {}", show(version)),
             VersionedOp::Read(found) if found.is_empty() => "read no value".to_owned(),
             VersionedOp::Read(found) => {
                 let found: Vec<String> = found.iter().map(show).collect();
-                format!("read {}", crate::words::listed(&found))
+                format!("read {}", crate::words::format_list(&found))
             }
         }
     }
 }
 
-fn at_clock((clock, value): &Clocked<Val>, values: &Values) -> String {
-    format!("{} with clock {:?}", values.show(*value), clock.0)
+fn format_version((clock, value): &MultiValueEntry<Val>, values: &ValueTable) -> String {
+    format!("{} with clock {:?}", values.display(*value), clock.0)
 }
 
-fn never_written<V, R>(
+fn explain_unwritten_version<V, R>(
     explainer: &Explainer<'_, VersionedOp<V, R>>,
     all: &[u32],
 ) -> (String, Vec<String>) {
@@ -190,7 +198,7 @@ fn never_written<V, R>(
     )
 }
 
-fn before_written(
+fn explain_future_read(
     explainer: &Explainer<'_, StampedOp>,
     read: u32,
     write: u32,
@@ -199,15 +207,15 @@ fn before_written(
         format!(
             "{} before {} wrote it.",
             explainer.describe(read),
-            explainer.name(write)
+            explainer.op_name(write)
         ),
-        vec![explainer.before(read, write)],
+        vec![explainer.describe_order(read, write)],
     )
 }
 
-/// Explains a stale read: there was a newer version before the read, or before the write that it
-/// read from.
-fn stale_version(
+/// Explains a stale read: a newer version existed before the read started, or before the write that
+/// it observed. In the second case, `late` holds that write.
+fn explain_stale_version(
     explainer: &Explainer<'_, StampedOp>,
     read: u32,
     newer: u32,
@@ -220,80 +228,99 @@ fn stale_version(
     let Some((_, entry)) = version(newer) else {
         return (String::new(), Vec::new());
     };
-    let (found, timestamp) = (explainer.describe(read), explainer.show(entry.timestamp));
+    let (found, timestamp) = (
+        explainer.describe(read),
+        explainer.format_value(entry.timestamp),
+    );
     let summary = match late {
         [] => format!("{found}, expected timestamp {timestamp} or newer."),
         _ => format!("{found}, a version that was already outdated when it was written."),
     };
-    let mut steps = vec![explainer.did_before(newer, late.first().copied().unwrap_or(read))];
+    let mut steps =
+        vec![explainer.describe_with_order(newer, late.first().copied().unwrap_or(read))];
     steps.extend(late.first().map(|write| {
         format!(
             "{}, so that write should have been ignored.",
-            explainer.sentence(*write)
+            explainer.describe_capitalized(*write)
         )
     }));
     (summary, steps)
 }
 
-/// Explains a read that misses an earlier version and has none that supersedes it.
-fn missed(explainer: &Explainer<'_, ClockedOp>, read: u32, before: u32) -> (String, Vec<String>) {
+/// Explains a read that returned neither an earlier version nor one that supersedes it.
+fn explain_missed_version(
+    explainer: &Explainer<'_, ClockedOp>,
+    read: u32,
+    before: u32,
+) -> (String, Vec<String>) {
     let versions = |op: u32| match &explainer.op(op).op {
         VersionedOp::Write(version) => std::slice::from_ref(version),
         VersionedOp::Read(found) => &found[..],
     };
-    let is_missed = |version: &&Clocked<Val>| !is_covered(version, versions(read));
+    let is_missed = |version: &&MultiValueEntry<Val>| !is_covered(version, versions(read));
     let missed = versions(before).iter().find(is_missed);
-    let missed = missed.map_or_else(String::new, |version| at_clock(version, explainer.values()));
+    let missed = missed.map_or_else(String::new, |version| {
+        format_version(version, explainer.values())
+    });
     (
         format!(
             "{}, expected {missed} or a version that supersedes it.",
             explainer.describe(read)
         ),
-        vec![explainer.did_before(before, read)],
+        vec![explainer.describe_with_order(before, read)],
     )
 }
 
-fn unknown_function(function: &str) -> String {
+fn unknown_function_error(function: &str) -> String {
     format!("unknown versioned register function `{function}` (expected write or read)")
 }
 
-pub(in crate::judge) fn pair(history: &History, value: Val) -> Option<[Val; 2]> {
-    history.values.items(value)?.try_into().ok()
+/// Returns the items of `value` if it is a list of exactly two.
+pub(in crate::judge) fn as_pair(history: &History, value: Val) -> Option<[Val; 2]> {
+    history.values.list_items(value)?.try_into().ok()
 }
 
-pub(in crate::judge) fn stamped(history: &History, value: Val) -> Result<Stamped<Entry>, String> {
-    let found = pair(history, value).and_then(|[value, timestamp]| {
-        let billionths = billionths(history, timestamp)?;
-        Some((billionths, Entry { value, timestamp }))
+/// Parses a `[value, timestamp]` pair, or returns an error message.
+pub(in crate::judge) fn parse_timestamped(
+    history: &History,
+    value: Val,
+) -> Result<LwwEntry<TimestampedValue>, String> {
+    let parsed = as_pair(history, value).and_then(|[value, timestamp]| {
+        let fixed_point = to_fixed_point(history, timestamp)?;
+        Some((fixed_point, TimestampedValue { value, timestamp }))
     });
-    found.ok_or_else(|| {
-        let shown = history.values.show(value);
-        format!("a version must be [value, timestamp], got {shown}")
+    parsed.ok_or_else(|| {
+        let formatted = history.values.display(value);
+        format!("a version must be [value, timestamp], got {formatted}")
     })
 }
 
-/// A timestamp in billionths, because some are seconds with decimals. Versions that differ by less
-/// are a tie, which either may win.
-fn billionths(history: &History, number: Val) -> Option<i128> {
+/// Converts a timestamp to fixed point with nine decimal places, since it may be in fractional
+/// seconds. Timestamps that round to the same number are tied, and either version may win.
+fn to_fixed_point(history: &History, number: Val) -> Option<i128> {
     const BILLION: i128 = 1_000_000_000;
     if let Some(integer) = number.as_integer() {
         return Some(i128::from(integer) * BILLION);
     }
-    let number = Value::Number(serde_json::from_str(&history.values.whole(number)).ok()?);
-    match integer(&number) {
+    let number = Value::Number(serde_json::from_str(&history.values.to_json(number)).ok()?);
+    match json_integer(&number) {
         Some(integer) => integer.checked_mul(BILLION),
         None => Some((number.as_f64()? * BILLION as f64).round() as i128),
     }
 }
 
-pub(in crate::judge) fn clocked(history: &History, value: Val) -> Result<Clocked<Val>, String> {
-    let found = pair(history, value).and_then(|[value, clock]| {
-        let entries = history.values.items(clock)?.iter();
+/// Parses a `[value, vector clock]` pair, or returns an error message.
+pub(in crate::judge) fn parse_clocked(
+    history: &History,
+    value: Val,
+) -> Result<MultiValueEntry<Val>, String> {
+    let parsed = as_pair(history, value).and_then(|[value, clock]| {
+        let entries = history.values.list_items(clock)?.iter();
         let entries = entries.map(|entry| u64::try_from(entry.as_integer()?).ok());
-        Some((Clock(entries.collect::<Option<_>>()?), value))
+        Some((VectorClock(entries.collect::<Option<_>>()?), value))
     });
-    found.ok_or_else(|| {
-        let shown = history.values.show(value);
-        format!("a version must be [value, [number, ...]], got {shown}")
+    parsed.ok_or_else(|| {
+        let formatted = history.values.display(value);
+        format!("a version must be [value, [number, ...]], got {formatted}")
     })
 }

@@ -1,64 +1,65 @@
-//! Sets with add and remove that are read whole.
+//! Sets that support removal and reads of their entire contents.
 
 use std::slice::from_ref;
 
-use super::growing_sets::{set_of, shown};
-use super::sets::{needs_element, parse_element_op};
-use super::{function, unwritten};
+use super::growing_sets::{format_set, parse_set};
+use super::sets::{parse_element_op, requires_presence};
+use super::{format_unwritten_value, function_name};
 use crate::EventKind;
 use crate::judge::explainer::Explainer;
 use crate::judge::object::Object;
-use crate::judge::parts::Intake;
-use crate::model::{SetOp, WholeSet, WholeSetOp};
-use crate::recorded::{History, Recorded, Val, Values};
-use crate::rules::{Kind, Witness, set};
-use crate::timed::Timed;
+use crate::judge::parts::OpSink;
+use crate::model::{FullSet, FullSetOp, SetOp};
+use crate::recorded::{History, Op, Val, ValueTable};
+use crate::rules::{AnomalyKind, Witness, set};
+use crate::timed::TimedOp;
 
-/// Sets with the functions `add`, `remove`, `contains` and `read`, judged by search.
+/// Sets with the functions `add`, `remove`, `contains` and `read`. A read observes all elements at
+/// once, so the set is checked as one object, by search.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct WholeSets(WholeSet<Val>);
+pub struct WholeSets(FullSet<Val>);
 
-type Op = WholeSetOp<Val>;
+type WholeOp = FullSetOp<Val>;
 
 impl Object for WholeSets {
-    type Model = WholeSet<Val>;
+    type Model = FullSet<Val>;
 
-    fn noun(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         "set"
     }
 
-    fn model(&self) -> &WholeSet<Val> {
+    fn model(&self) -> &FullSet<Val> {
         &self.0
     }
 
     fn parse(
         &self,
         history: &History,
-        recorded: &Recorded,
-        intake: &mut Intake<'_, Op>,
+        recorded: &Op,
+        intake: &mut OpSink<'_, WholeOp>,
     ) -> Result<(), String> {
-        match function(history, recorded) {
-            "read" if recorded.end == EventKind::Ok => {
-                intake.did(Op::Read(set_of(history, recorded.answer)?));
+        match function_name(history, recorded) {
+            "read" if recorded.outcome == EventKind::Ok => {
+                intake.push(WholeOp::Read(parse_set(history, recorded.response)?));
             }
             "read" => {}
             _ => {
                 let op = parse_element_op(history, recorded)?;
-                let op = op.map(|op| Op::To(recorded.argument, op));
-                op.into_iter().for_each(|op| intake.did_unless_failed(op));
+                let op = op.map(|op| WholeOp::Element(recorded.argument, op));
+                op.into_iter().for_each(|op| intake.push_by_outcome(op));
             }
         }
         Ok(())
     }
 
-    fn broken(&self, ops: &[Timed<Op>]) -> Option<(&'static str, Witness<Op>)> {
-        Some(("phases", set::broken(ops)?))
+    fn precheck(&self, ops: &[TimedOp<WholeOp>]) -> Option<(&'static str, Witness<WholeOp>)> {
+        Some(("phases", set::find_violation(ops)?))
     }
 
-    fn did(&self, op: &Op, values: &Values) -> String {
+    fn describe_op(&self, op: &WholeOp, values: &ValueTable) -> String {
         let (value, op) = match op {
-            Op::Read(found) => return format!("read {}", shown(found, values)),
-            Op::To(value, op) => (values.show(*value), op),
+            WholeOp::Read(found) => return format!("read {}", format_set(found, values)),
+            WholeOp::Element(value, op) => (values.display(*value), op),
         };
         match op {
             SetOp::Add {
@@ -66,7 +67,7 @@ impl Object for WholeSets {
             } => format!("tried to add {value} but found it present"),
             SetOp::Add { .. } => format!("added {value}"),
             SetOp::Remove {
-                was_there: Some(false),
+                was_present: Some(false),
             } => format!("tried to remove {value} but found it absent"),
             SetOp::Remove { .. } => format!("removed {value}"),
             SetOp::Contains(true) => format!("found {value}"),
@@ -74,58 +75,70 @@ impl Object for WholeSets {
         }
     }
 
-    fn why(&self, explainer: &Explainer<'_, Op>, witness: &Witness<Op>) -> (String, Vec<String>) {
+    fn explain(
+        &self,
+        explainer: &Explainer<'_, WholeOp>,
+        witness: &Witness<WholeOp>,
+    ) -> (String, Vec<String>) {
         let first = witness.ops.first().map(|op| explainer.describe(*op));
         let first = first.unwrap_or_default();
-        if let (Kind::ThinAir, [read, ..]) = (witness.kind, &witness.ops[..]) {
-            let value = unwritten(self, explainer, *read);
+        if let (AnomalyKind::ThinAirRead, [read, ..]) = (witness.kind, &witness.ops[..]) {
+            let value = format_unwritten_value(self, explainer, *read);
             return (format!("{first}, but {value} was never added."), Vec::new());
         }
-        let about = witness.proof.iter().find_map(|timed| match timed.op {
-            Op::To(value, _) => Some(value),
-            Op::Read(_) => None,
+        let element = witness.subhistory.iter().find_map(|timed| match timed.op {
+            WholeOp::Element(value, _) => Some(value),
+            WholeOp::Read(_) => None,
         });
-        let value = about.map(|value| explainer.show(value)).unwrap_or_default();
-        let has_found = |op: &&u32| match &explainer.op(**op).op {
-            Op::Read(found) => about.is_some_and(|value| found.contains(&value)),
-            Op::To(_, op) => needs_element(op),
+        let value = element
+            .map(|value| explainer.format_value(value))
+            .unwrap_or_default();
+        let observes_element = |op: &&u32| match &explainer.op(**op).op {
+            WholeOp::Read(found) => element.is_some_and(|value| found.contains(&value)),
+            WholeOp::Element(_, op) => requires_presence(op),
         };
         let last = witness
             .ops
             .iter()
-            .filter(has_found)
+            .filter(observes_element)
             .max_by_key(|op| explainer.op(**op).call);
         let last = last.map(|op| explainer.describe(*op)).unwrap_or_default();
         let summary = match witness.kind {
-            Kind::SeenAfterRemoval => format!("{last}, but {value} had already been removed."),
-            Kind::MissedValue => format!("{first}, but {value} was in the set."),
-            Kind::FutureRead | Kind::TakenEarly => format!("{first} before {value} was added."),
+            AnomalyKind::SeenAfterRemoval => {
+                format!("{last}, but {value} had already been removed.")
+            }
+            AnomalyKind::MissedValue => format!("{first}, but {value} was in the set."),
+            AnomalyKind::FutureRead | AnomalyKind::TakeBeforePut => {
+                format!("{first} before {value} was added.")
+            }
             _ => format!("{value} was removed more times than it was added."),
         };
-        let mut steps = explainer.sequence(&witness.ops);
+        let mut steps = explainer.describe_sequence(&witness.ops);
         steps.push(match witness.kind {
-            Kind::MissedValue => format!("No operation could have removed {value} in between."),
+            AnomalyKind::MissedValue => {
+                format!("No operation could have removed {value} in between.")
+            }
             _ => format!("Only one operation added {value}."),
         });
         (summary, steps)
     }
 
-    fn reads<'a>(&self, op: &'a Op) -> &'a [Val] {
+    fn read_values<'a>(&self, op: &'a WholeOp) -> &'a [Val] {
         match op {
-            Op::Read(found) => found,
-            Op::To(value, op) if needs_element(op) => from_ref(value),
-            Op::To(..) => &[],
+            WholeOp::Read(found) => found,
+            WholeOp::Element(value, op) if requires_presence(op) => from_ref(value),
+            WholeOp::Element(..) => &[],
         }
     }
 
-    fn writes(&self, op: &Op) -> Option<Val> {
+    fn written_value(&self, op: &WholeOp) -> Option<Val> {
         match op {
-            Op::To(value, SetOp::Add { .. }) => Some(*value),
+            WholeOp::Element(value, SetOp::Add { .. }) => Some(*value),
             _ => None,
         }
     }
 
-    fn state(&self, state: &Vec<Val>, values: &Values) -> Option<String> {
-        Some(format!("held {}", shown(state, values)))
+    fn describe_state(&self, state: &Vec<Val>, values: &ValueTable) -> Option<String> {
+        Some(format!("held {}", format_set(state, values)))
     }
 }

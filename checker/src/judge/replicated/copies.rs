@@ -1,37 +1,38 @@
-//! The operations on the copies of one object, as rules of eventual consistency need them.
+//! An index of the operations on one object's replicas, for the eventual consistency checkers.
 
-use super::{function, violation};
+use super::{canonical_function, new_violation};
 use crate::EventKind;
-use crate::judge::outcome::{Judgement, Violation};
-use crate::recorded::{History, Recorded, Replicas};
-use crate::run::Findings;
+use crate::judge::outcome::{Report, Violation};
+use crate::recorded::{History, Op, Replicas};
+use crate::run::AnomalyCollector;
 
-/// The history of one object. Operations are named by their numbers.
-pub(super) struct Copies<'a> {
+/// The history of one replicated object, split into updates and reads. Operations are identified by
+/// their indices in the history.
+pub(super) struct ReplicaHistory<'a> {
     pub(super) history: &'a History,
     replicas: Replicas,
-    /// The updates that may have taken effect, by invocation.
+    /// The updates that may have taken effect, in invocation order.
     pub(super) updates: Vec<u32>,
-    /// The reads that were answered, by invocation.
+    /// The successful reads, in invocation order.
     pub(super) reads: Vec<u32>,
     /// The last final read of each node that has one.
-    pub(super) finals: Vec<u32>,
+    pub(super) final_reads: Vec<u32>,
 }
 
-impl<'a> Copies<'a> {
-    /// Takes `O(n)` for n operations.
-    pub(super) fn of(history: &'a History) -> Self {
-        let is_read = |op: &Recorded| function(history, op) == "read";
-        let replicas = Replicas::of(history, is_read);
+impl<'a> ReplicaHistory<'a> {
+    /// Indexes a history in `O(n)` for `n` operations.
+    pub(super) fn new(history: &'a History) -> Self {
+        let is_read = |op: &Op| canonical_function(history, op) == "read";
+        let replicas = Replicas::from_history(history, is_read);
         let (mut updates, mut reads) = (Vec::new(), Vec::new());
         let mut finals = vec![None; replicas.names.len()];
         for (at, op) in history.ops.iter().enumerate() {
-            if !is_read(op) && op.end != EventKind::Fail {
+            if !is_read(op) && op.outcome != EventKind::Fail {
                 updates.push(at as u32);
-            } else if op.end == EventKind::Ok {
+            } else if op.outcome == EventKind::Ok {
                 reads.push(at as u32);
                 if replicas.is_final[at] {
-                    finals[replicas.of_op[at] as usize] = Some(at as u32);
+                    finals[replicas.replica_by_op[at] as usize] = Some(at as u32);
                 }
             }
         }
@@ -40,60 +41,65 @@ impl<'a> Copies<'a> {
             replicas,
             updates,
             reads,
-            finals: finals.into_iter().flatten().collect(),
+            final_reads: finals.into_iter().flatten().collect(),
         }
     }
 
-    pub(super) fn op(&self, op: u32) -> &Recorded {
+    /// Returns the operation with this index.
+    pub(super) fn op(&self, op: u32) -> &Op {
         &self.history.ops[op as usize]
     }
 
-    /// The name of the node that was asked.
-    pub(super) fn node(&self, op: u32) -> &str {
-        &self.replicas.names[self.replicas.of_op[op as usize] as usize]
+    /// Returns the name of the node that received the request.
+    pub(super) fn node_name(&self, op: u32) -> &str {
+        &self.replicas.names[self.replicas.replica_by_op[op as usize] as usize]
     }
 
-    /// Whether one operation completed before the other was invoked.
+    /// Returns whether `one` completed before `other` was invoked.
     pub(super) fn precedes(&self, one: u32, other: u32) -> bool {
         self.op(one).ret < self.op(other).call
     }
 
-    /// The same, at one node.
+    /// Returns whether `one` precedes `other` and both ran on the same node.
     pub(super) fn precedes_locally(&self, one: u32, other: u32) -> bool {
-        self.precedes(one, other) && self.node(one) == self.node(other)
+        self.precedes(one, other) && self.node_name(one) == self.node_name(other)
     }
 
-    /// The last read of the same node that precedes an operation.
-    pub(super) fn read_before(&self, op: u32) -> Option<u32> {
+    /// Returns the last read that precedes `op` on the same node.
+    pub(super) fn previous_read(&self, op: u32) -> Option<u32> {
         let earlier = &self.reads[..self.reads.partition_point(|read| *read < op)];
         let mut earlier = earlier.iter().copied();
         earlier.rfind(|read| self.precedes_locally(*read, op))
     }
 
-    /// The judgement by these findings, and by whether the last reads show the same `state`.
-    pub(super) fn judgement<S: PartialEq>(
+    /// Builds a report from `violations`, and adds a `diverged` violation if `state` differs
+    /// between the final reads.
+    pub(super) fn build_report<S: PartialEq>(
         &self,
         noun: &'static str,
-        mut findings: Findings<Violation>,
+        mut violations: AnomalyCollector<Violation>,
         state: impl Fn(u32) -> S,
-    ) -> Judgement {
-        let mut pairs = self.finals.windows(2);
+    ) -> Report {
+        let mut pairs = self.final_reads.windows(2);
         if let Some(&[one, other]) = pairs.find(|pair| state(pair[0]) != state(pair[1])) {
             let [first, second] = [one, other].map(|read| {
-                let answer = self.history.values.show(self.op(read).answer);
-                let (node, read) = (self.node(read), self.history.cite(read));
-                format!("{node}'s final read ({read}) returned {answer}")
+                let response = self.history.values.display(self.op(read).response);
+                let (node, read) = (self.node_name(read), self.history.op_label(read));
+                format!("{node}'s final read ({read}) returned {response}")
             });
-            let text = format!("{first}, but {second}.");
-            findings.add(|| violation("diverged", text, [one, other]));
+            let summary = format!("{first}, but {second}.");
+            violations.push_with(|| new_violation("diverged", summary, [one, other]));
         }
-        let doubt = "No final read succeeded, so convergence could not be checked.";
-        Judgement {
+        let unknown_reason = "No final read succeeded, so convergence could not be checked.";
+        Report {
             noun,
-            objects: 1,
-            judged: self.updates.len() + self.reads.len(),
-            doubt: self.finals.is_empty().then(|| doubt.to_owned()),
-            ..Judgement::of(findings)
+            object_count: 1,
+            checked_ops: self.updates.len() + self.reads.len(),
+            unknown_reason: self
+                .final_reads
+                .is_empty()
+                .then(|| unknown_reason.to_owned()),
+            ..Report::from_violations(violations)
         }
     }
 }

@@ -1,11 +1,11 @@
-//! Objects with a copy on every node: eventual consistency.
+//! Eventual consistency of objects that have a replica on every node.
 //!
-//! Clients may see copies that lack what other nodes acknowledged. When all faults are healed and
-//! nodes had time to exchange what they know, all copies are equal and lack nothing that was
-//! acknowledged.
+//! A read may miss updates that other nodes have acknowledged. Once all faults are healed and the
+//! nodes have had time to synchronize, all replicas must be equal and contain every acknowledged
+//! update.
 //!
-//! - `counter`, `grow_set`, `set`, `register`: near-linear rules with explanations.
-//! - `views`: the definition for any object, by search. It is the oracle of the rules in tests.
+//! - `counter`, `grow_set`, `set`, `register`: near-linear checkers that explain violations.
+//! - `views`: a search-based checker for any object, used as the oracle in tests.
 
 mod copies;
 pub(super) mod counter;
@@ -19,48 +19,49 @@ pub(super) mod views;
 
 use serde_json::Value;
 
-use super::by_key::{ByKey, KeyOps};
-use super::outcome::{Judgement, UnsupportedOp, Violation};
-use crate::integer;
-use crate::recorded::{History, Recorded, Val};
+use super::by_key::{KeyIndex, KeyOps};
+use super::outcome::{Report, UnsupportedOp, Violation};
+use crate::json_integer;
+use crate::recorded::{History, Op, Val};
 
-/// Applies a rule for one object to the operations of each key.
-pub(super) fn by_key(
+/// Runs a single-object check on the operations of each key, and merges the reports. With several
+/// keys, only the first violation of each is kept.
+pub(super) fn check_each_key(
     history: &History,
-    rule: impl Fn(&History) -> Result<Judgement, UnsupportedOp>,
-) -> Result<Judgement, UnsupportedOp> {
-    let (mut all, mut part) = (Judgement::default(), None);
-    for key_ops in ByKey::of(history).groups() {
-        let KeyOps::These(numbers) = key_ops else {
-            let mut only = rule(history)?;
+    check_object: impl Fn(&History) -> Result<Report, UnsupportedOp>,
+) -> Result<Report, UnsupportedOp> {
+    let (mut merged, mut part) = (Report::default(), None);
+    for key_ops in KeyIndex::new(history).groups() {
+        let KeyOps::Indices(numbers) = key_ops else {
+            let mut report = check_object(history)?;
             let key = history.ops.first().map_or(Val::NULL, |op| op.key);
-            let violations = only.violations.into_iter();
-            only.violations = violations
-                .map(|found| found.labeled_on(key, history))
+            let violations = report.violations.into_iter();
+            report.violations = violations
+                .map(|found| found.with_label_for_key(key, history))
                 .collect();
-            return Ok(only);
+            return Ok(report);
         };
-        let part = part.get_or_insert_with(|| history.only([]));
-        part.select(history, numbers);
-        let one = rule(part)?;
-        all.noun = one.noun;
-        all.objects += 1;
-        all.judged += one.judged;
-        all.violation_count += one.violation_count;
-        all.doubt = all.doubt.or(one.doubt);
-        if let Some(mut first) = one.violations.into_iter().next() {
+        let part = part.get_or_insert_with(|| history.subhistory([]));
+        part.copy_ops_from(history, numbers);
+        let report = check_object(part)?;
+        merged.noun = report.noun;
+        merged.object_count += 1;
+        merged.checked_ops += report.checked_ops;
+        merged.violation_count += report.violation_count;
+        merged.unknown_reason = merged.unknown_reason.or(report.unknown_reason);
+        if let Some(mut first) = report.violations.into_iter().next() {
             first.key = part.ops[0].key;
-            for op in first.ops.iter_mut().chain(&mut first.proof) {
+            for op in first.ops.iter_mut().chain(&mut first.witness) {
                 *op = numbers[*op as usize];
             }
-            all.violations.push(first.labeled(history));
+            merged.violations.push(first.with_label(history));
         }
     }
-    Ok(all)
+    Ok(merged)
 }
 
-/// The function of an operation, without synonyms.
-fn function<'a>(history: &'a History, op: &Recorded) -> &'a str {
+/// Returns the function name of an operation, with aliases resolved.
+fn canonical_function<'a>(history: &'a History, op: &Op) -> &'a str {
     match &*history.functions[usize::from(op.function)] {
         "broadcast" | "inc" | "dec" => "add",
         "r" => "read",
@@ -68,16 +69,20 @@ fn function<'a>(history: &'a History, op: &Recorded) -> &'a str {
     }
 }
 
-/// A value as an integer of any size.
-fn amount(history: &History, value: Val) -> Option<i128> {
+/// Parses a value as an integer, including one that is too large to be stored inline.
+fn parse_integer(history: &History, value: Val) -> Option<i128> {
     let parsed = || {
-        let value: Value = serde_json::from_str(&history.values.whole(value)).ok()?;
-        integer(&value)
+        let value: Value = serde_json::from_str(&history.values.to_json(value)).ok()?;
+        json_integer(&value)
     };
     value.as_integer().map(i128::from).or_else(parsed)
 }
 
-fn violation(kind: &'static str, summary: String, ops: impl IntoIterator<Item = u32>) -> Violation {
+fn new_violation(
+    kind: &'static str,
+    summary: String,
+    ops: impl IntoIterator<Item = u32>,
+) -> Violation {
     let ops: Vec<u32> = ops.into_iter().collect();
     Violation {
         key: Val::NULL,
@@ -85,14 +90,14 @@ fn violation(kind: &'static str, summary: String, ops: impl IntoIterator<Item = 
         kind,
         summary,
         steps: Vec::new(),
-        proof: ops.clone(),
+        witness: ops.clone(),
         ops,
     }
 }
 
-fn unsupported(op: &Recorded, known: &str) -> UnsupportedOp {
+fn unsupported_op(op: &Op, message: &str) -> UnsupportedOp {
     UnsupportedOp {
         line: op.call_line,
-        what: known.to_owned(),
+        message: message.to_owned(),
     }
 }

@@ -1,188 +1,219 @@
-//! Replicated sets with removals.
+//! Eventual consistency of replicated sets that support removal.
 //!
-//! A removal takes the adds that its node has observed (Shapiro and others, *A comprehensive study
-//! of convergent and commutative replicated data types*, 2011). A history does not say which these
-//! are, so each add is certainly removed, certainly kept, or open.
+//! A removal cancels the adds that its node has observed (Shapiro et al., *A comprehensive study of
+//! convergent and commutative replicated data types*, 2011). A history does not record which adds
+//! those are, so each add is either certainly removed, certainly kept, or undetermined.
 //!
-//! Takes time in proportion to the size of all reads, and to adds times removals of each element.
+//! Runs in time proportional to the total size of all reads, plus adds times removals for each
+//! element.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::copies::Copies;
-use super::{function, unsupported, violation};
-use crate::judge::outcome::{Judgement, UnsupportedOp, Violation};
+use super::copies::ReplicaHistory;
+use super::{canonical_function, new_violation, unsupported_op};
+use crate::judge::outcome::{Report, UnsupportedOp, Violation};
 use crate::recorded::{History, Val};
-use crate::run::Findings;
+use crate::run::AnomalyCollector;
 
-/// What becomes of an add and a removal that have not observed each other.
+/// The rule for resolving an add and a removal that have not observed each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::judge) enum Conflict {
+pub(in crate::judge) enum ConflictPolicy {
     /// The element stays, as in an observed-remove set.
     AddWins,
-    /// The nodes only have to agree.
+    /// Either operation may win, as long as all nodes agree.
     EitherWins,
 }
 
-/// The updates of an element.
+/// The adds and removals of one element, in invocation order.
 #[derive(Default)]
-struct Element {
+struct ElementUpdates {
     adds: Vec<u32>,
     removals: Vec<u32>,
 }
 
-struct Set<'a> {
-    copies: Copies<'a>,
-    conflict: Conflict,
-    elements: BTreeMap<Val, Element>,
-    /// By read.
-    shown: BTreeMap<u32, BTreeSet<Val>>,
+struct SetChecker<'a> {
+    replicas: ReplicaHistory<'a>,
+    policy: ConflictPolicy,
+    elements: BTreeMap<Val, ElementUpdates>,
+    /// The elements that each read returned, by operation index.
+    read_results: BTreeMap<u32, BTreeSet<Val>>,
 }
 
-/// Judges the history of one set.
-pub(in crate::judge) fn judge(
+/// Checks the history of one set for eventual consistency.
+///
+/// # Errors
+///
+/// Fails if a function is unknown or a read does not return a list.
+pub(in crate::judge) fn check(
     history: &History,
-    conflict: Conflict,
-) -> Result<Judgement, UnsupportedOp> {
-    let copies = Copies::of(history);
-    let mut elements: BTreeMap<Val, Element> = BTreeMap::new();
-    for update in &copies.updates {
-        let op = copies.op(*update);
+    policy: ConflictPolicy,
+) -> Result<Report, UnsupportedOp> {
+    let replicas = ReplicaHistory::new(history);
+    let mut elements: BTreeMap<Val, ElementUpdates> = BTreeMap::new();
+    for update in &replicas.updates {
+        let op = replicas.op(*update);
         let element = elements.entry(op.argument).or_default();
-        match function(history, op) {
+        match canonical_function(history, op) {
             "add" | "insert" => element.adds.push(*update),
             "remove" | "delete" => element.removals.push(*update),
             _ => {
-                return Err(unsupported(
+                return Err(unsupported_op(
                     op,
                     "unknown replicated set function (expected add, remove or read)",
                 ));
             }
         }
     }
-    let (mut findings, mut shown) = (Findings::new(), BTreeMap::new());
-    for read in &copies.reads {
-        let op = copies.op(*read);
-        let items = history.values.items(op.answer);
-        let items = items.ok_or_else(|| unsupported(op, "a set read must return a list"))?;
-        let found: &mut BTreeSet<Val> = shown.entry(*read).or_default();
-        for twice in items.iter().filter(|item| !found.insert(**item)) {
-            let (node, twice) = (copies.node(*read), history.values.show(*twice));
-            let text = format!("{} on {node} returned {twice} twice.", history.cite(*read));
-            findings.add(|| violation("duplicate-element", text, [*read]));
+    let (mut violations, mut read_results) = (AnomalyCollector::new(), BTreeMap::new());
+    for read in &replicas.reads {
+        let op = replicas.op(*read);
+        let items = history.values.list_items(op.response);
+        let items = items.ok_or_else(|| unsupported_op(op, "a set read must return a list"))?;
+        let found: &mut BTreeSet<Val> = read_results.entry(*read).or_default();
+        for duplicate in items.iter().filter(|item| !found.insert(**item)) {
+            let (node, duplicate) = (
+                replicas.node_name(*read),
+                history.values.display(*duplicate),
+            );
+            let summary = format!(
+                "{} on {node} returned {duplicate} twice.",
+                history.op_label(*read)
+            );
+            violations.push_with(|| new_violation("duplicate-element", summary, [*read]));
         }
     }
-    let set = Set {
-        copies,
-        conflict,
+    let checker = SetChecker {
+        replicas,
+        policy,
         elements,
-        shown,
+        read_results,
     };
-    for read in &set.copies.reads {
-        for found in set.phantom(*read).into_iter().chain(set.vanished(*read)) {
-            findings.add(|| found);
+    for read in &checker.replicas.reads {
+        for found in checker
+            .find_phantom(*read)
+            .into_iter()
+            .chain(checker.find_vanished(*read))
+        {
+            violations.push_with(|| found);
         }
     }
-    for (value, element) in &set.elements {
-        let wrong = |read: &u32| match set.shown[read].contains(value) {
-            true => set.resurrected(*value, element, *read),
-            false => set.lost(*value, element, *read),
+    for (value, element) in &checker.elements {
+        let check_final_read = |read: &u32| match checker.read_results[read].contains(value) {
+            true => checker.find_resurrection(*value, element, *read),
+            false => checker.find_lost_add(*value, element, *read),
         };
-        if let Some(found) = set.copies.finals.iter().find_map(wrong) {
-            findings.add(|| found);
+        if let Some(found) = checker
+            .replicas
+            .final_reads
+            .iter()
+            .find_map(check_final_read)
+        {
+            violations.push_with(|| found);
         }
     }
-    Ok(set
-        .copies
-        .judgement("set", findings, |read| &set.shown[&read]))
+    Ok(checker
+        .replicas
+        .build_report("set", violations, |read| &checker.read_results[&read]))
 }
 
-impl Set<'_> {
-    fn show(&self, value: Val) -> String {
-        self.copies.history.values.show(value)
+impl SetChecker<'_> {
+    fn format_value(&self, value: Val) -> String {
+        self.replicas.history.values.display(value)
     }
 
-    fn place(&self, op: u32) -> String {
-        self.copies.history.place(op)
+    fn op_location(&self, op: u32) -> String {
+        self.replicas.history.op_label_with_node(op)
     }
 
-    /// Whether one of these updates was invoked before a read completed.
-    fn may_see(&self, read: u32, updates: &[u32]) -> bool {
+    /// Returns whether any of `updates` was invoked before `read` completed.
+    fn may_observe(&self, read: u32, updates: &[u32]) -> bool {
         let first = updates.first();
-        first.is_some_and(|update| !self.copies.precedes(read, *update))
+        first.is_some_and(|update| !self.replicas.precedes(read, *update))
     }
 
-    fn phantom(&self, read: u32) -> Option<Violation> {
-        let value = self.shown[&read].iter().find(|value| {
+    fn find_phantom(&self, read: u32) -> Option<Violation> {
+        let value = self.read_results[&read].iter().find(|value| {
             let element = self.elements.get(value);
-            !element.is_some_and(|element| self.may_see(read, &element.adds))
+            !element.is_some_and(|element| self.may_observe(read, &element.adds))
         })?;
-        let (value, place) = (self.show(*value), self.place(read));
-        let text = format!("{place} returned {value}, which had not been added.");
-        Some(violation("phantom-element", text, [read]))
+        let (value, location) = (self.format_value(*value), self.op_location(read));
+        let summary = format!("{location} returned {value}, which had not been added.");
+        Some(new_violation("phantom-element", summary, [read]))
     }
 
-    fn vanished(&self, read: u32) -> Option<Violation> {
-        let before = self.copies.read_before(read)?;
-        let mut gone = self.shown[&before].difference(&self.shown[&read]);
+    fn find_vanished(&self, read: u32) -> Option<Violation> {
+        let before = self.replicas.previous_read(read)?;
+        let mut gone = self.read_results[&before].difference(&self.read_results[&read]);
         let value = gone.find(|value| {
             let element = self.elements.get(value);
-            element.is_some_and(|element| !self.may_see(read, &element.removals))
+            element.is_some_and(|element| !self.may_observe(read, &element.removals))
         })?;
-        let text = format!(
+        let summary = format!(
             "{} did not return {}, although {} had returned it and no operation had removed it.",
-            self.place(read),
-            self.show(*value),
-            self.place(before)
+            self.op_location(read),
+            self.format_value(*value),
+            self.op_location(before)
         );
-        Some(violation("lost-element", text, [before, read]))
+        Some(new_violation("lost-element", summary, [before, read]))
     }
 
-    /// An acknowledged add that no removal can have taken.
-    fn lost(&self, value: Val, element: &Element, read: u32) -> Option<Violation> {
-        let copies = &self.copies;
-        let survives = |add: u32, removal: u32| match self.conflict {
-            Conflict::AddWins => copies.precedes(removal, add),
-            Conflict::EitherWins => copies.precedes_locally(removal, add),
+    /// Finds an acknowledged add that no removal can have canceled, for an element that the final
+    /// read lacks.
+    fn find_lost_add(&self, value: Val, element: &ElementUpdates, read: u32) -> Option<Violation> {
+        let replicas = &self.replicas;
+        let survives = |add: u32, removal: u32| match self.policy {
+            ConflictPolicy::AddWins => replicas.precedes(removal, add),
+            ConflictPolicy::EitherWins => replicas.precedes_locally(removal, add),
         };
         let add = element.adds.iter().copied().rfind(|add| {
             let mut removals = element.removals.iter().rev();
-            copies.precedes(*add, read) && removals.all(|removal| survives(*add, *removal))
+            replicas.precedes(*add, read) && removals.all(|removal| survives(*add, *removal))
         })?;
-        let text = format!(
+        let summary = format!(
             "{} is missing from {}'s final read ({}), although {} added it and no later operation \
              removed it.",
-            self.show(value),
-            copies.node(read),
-            copies.history.cite(read),
-            self.place(add)
+            self.format_value(value),
+            replicas.node_name(read),
+            replicas.history.op_label(read),
+            self.op_location(add)
         );
-        Some(violation("lost-element", text, [add, read]))
+        Some(new_violation("lost-element", summary, [add, read]))
     }
 
-    /// Every add was observed by an acknowledged removal.
-    fn resurrected(&self, value: Val, element: &Element, read: u32) -> Option<Violation> {
-        let copies = &self.copies;
-        // Of several adds a read does not tell which one it shows.
-        let was_shown = |removal: u32| {
-            let shows = |read| self.shown[&read].contains(&value);
-            element.adds.len() == 1 && copies.read_before(removal).is_some_and(shows)
+    /// Reports an element in a final read if an acknowledged removal had observed each of its adds.
+    fn find_resurrection(
+        &self,
+        value: Val,
+        element: &ElementUpdates,
+        read: u32,
+    ) -> Option<Violation> {
+        let replicas = &self.replicas;
+        // With several adds, a read does not reveal which one the node has observed.
+        let was_read_before = |removal: u32| {
+            let contains_value = |read| self.read_results[&read].contains(&value);
+            element.adds.len() == 1 && replicas.previous_read(removal).is_some_and(contains_value)
         };
-        let taken = element.adds.iter().map(|add| {
+        let canceled = element.adds.iter().map(|add| {
             let removal = element.removals.iter().copied().rfind(|removal| {
-                let has_observed = copies.precedes_locally(*add, *removal) || was_shown(*removal);
-                has_observed && copies.precedes(*removal, read)
+                let has_observed =
+                    replicas.precedes_locally(*add, *removal) || was_read_before(*removal);
+                has_observed && replicas.precedes(*removal, read)
             });
             Some((*add, removal?))
         });
-        let (add, removal) = taken.collect::<Option<Vec<_>>>()?.pop()?;
-        let text = format!(
+        let (add, removal) = canceled.collect::<Option<Vec<_>>>()?.pop()?;
+        let summary = format!(
             "{}'s final read ({}) contains {}, although {} removed it. That node had seen the \
              add, and the element was not added again.",
-            copies.node(read),
-            copies.history.cite(read),
-            self.show(value),
-            self.place(removal)
+            replicas.node_name(read),
+            replicas.history.op_label(read),
+            self.format_value(value),
+            self.op_location(removal)
         );
-        Some(violation("seen-after-removal", text, [add, removal, read]))
+        Some(new_violation(
+            "seen-after-removal",
+            summary,
+            [add, removal, read],
+        ))
     }
 }

@@ -1,20 +1,22 @@
-//! The rules for sets and registers, against the definition and against replicas that are right.
+//! Tests the replicated set and register checkers against the generic oracle and against correct
+//! replicas.
 
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::views::{OwnUpdates, judge_own};
-use crate::judge::objects::{LastWriters, MultiValues};
+use super::views::{LocalVisibility, check_node_views};
+use crate::judge::objects::{LwwRegisters, MvRegisters};
 use crate::recorded::read_json_lines;
 use crate::run::test_history::TestHistory;
 use crate::{Budget, Guarantee, Level, ModelKind, Settings, Verdict};
 
 const NODES: [&str; 2] = ["n0", "n1"];
 
-/// The first anomaly of sequential operations such as `n0 add 1`, followed by two final reads.
-fn anomaly(model: ModelKind, ops: &str, ends: [Value; 2]) -> Option<String> {
+/// Checks sequential operations such as `n0 add 1`, followed by two final reads, and returns the
+/// kind of the first anomaly. A trailing `?` marks an indeterminate operation.
+fn first_anomaly_kind(model: ModelKind, ops: &str, final_values: [Value; 2]) -> Option<String> {
     let mut history = TestHistory::new();
     for op in ops.split("; ") {
         let words: Vec<&str> = op.split(' ').collect();
@@ -24,17 +26,17 @@ fn anomaly(model: ModelKind, ops: &str, ends: [Value; 2]) -> Option<String> {
             _ => history.ok(words[0], words[1], value(2), value(words.len() - 1)),
         }
     }
-    history.finally();
-    for (node, end) in NODES.into_iter().zip(ends) {
+    history.start_final_phase();
+    for (node, end) in NODES.into_iter().zip(final_values) {
         history.ok(node, "read", (), end);
     }
-    let result = history.judge(model, Level::Eventual);
+    let result = history.check(model, Level::Eventual);
     assert_ne!(result.verdict, Verdict::Unknown, "{ops}");
     result.anomalies.first().map(|found| found.kind.clone())
 }
 
 #[test]
-fn anomalies_are_told_from_what_replication_allows() {
+fn distinguishes_anomalies_from_allowed_behavior() {
     use ModelKind::{LwwRegister, OrSet, Register, Set};
     for (model, ops, end, expected) in [
         (Set, "n0 add 1; n0 read [1]; n1 remove 1", json!([1]), None),
@@ -101,19 +103,19 @@ fn anomalies_are_told_from_what_replication_allows() {
             Some("lost-write"),
         ),
     ] {
-        let found = anomaly(model, ops, [end.clone(), end]);
+        let found = first_anomaly_kind(model, ops, [end.clone(), end]);
         assert_eq!(found.as_deref(), expected, "{ops}");
     }
 }
 
 #[test]
 fn digests_must_agree() {
-    let digests = anomaly(ModelKind::Register, "n0 read 7", [json!(8), json!(9)]);
+    let digests = first_anomaly_kind(ModelKind::Register, "n0 read 7", [json!(8), json!(9)]);
     assert_eq!(digests.as_deref(), Some("diverged"));
 }
 
 #[test]
-fn each_key_is_an_object_of_its_own() {
+fn keys_are_checked_independently() {
     let violations = |last: u8| {
         let ops = [
             ("add", "a", 1),
@@ -130,9 +132,9 @@ fn each_key_is_an_object_of_its_own() {
         });
         let (history, _) = read_json_lines(lines.collect::<String>().as_bytes());
         let (model, level) = (ModelKind::Counter, Level::Eventual);
-        let judged =
-            Guarantee { model, level }.judge(&Settings::default(), &history, &Budget::AMPLE);
-        judged.expect("a counter").violations
+        let report =
+            Guarantee { model, level }.check(&Settings::default(), &history, &Budget::DEFAULT);
+        report.expect("a counter").violations
     };
     assert_eq!(violations(2), []);
     assert!(violations(0)[0].ops.contains(&3));
@@ -142,16 +144,16 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(3000))]
 
     #[test]
-    fn observed_remove_sets_pass(
+    fn correct_or_set_is_valid(
         steps in prop::collection::vec((0..2usize, 0..4u8, 0..2i64), 0..14),
     ) {
         let mut history = TestHistory::new();
-        // By node: the tagged adds and the tombstones.
+        // The tagged adds and the tombstones of each node.
         let mut states: [[BTreeSet<(i64, usize)>; 2]; 2] = Default::default();
         let end = [(0, 3, 0), (1, 3, 0), (0, 2, 0), (1, 2, 0)];
         for (tag, (node, step, value)) in steps.iter().copied().chain(end).enumerate() {
             if tag == steps.len() {
-                history.finally();
+                history.start_final_phase();
             }
             let other = states[1 - node].clone();
             let [added, removed] = &mut states[node];
@@ -174,12 +176,12 @@ proptest! {
                 }
             }
         }
-        let result = history.judge(ModelKind::OrSet, Level::Eventual);
+        let result = history.check(ModelKind::OrSet, Level::Eventual);
         prop_assert_eq!(result.verdict, Verdict::Valid, "{}", result.summary);
     }
 
     #[test]
-    fn registers_with_versions_are_judged_as_by_the_definition(
+    fn versioned_registers_match_generic_oracle(
         steps in prop::collection::vec((0..2usize, 0..4u8, 0..3usize), 1..6),
         end in 0..6usize,
         has_clocks: bool,
@@ -199,22 +201,22 @@ proptest! {
                 _ => history.ok(NODES[node], "write", version(n), ()),
             }
         }
-        history.finally();
+        history.start_final_phase();
         for node in NODES {
             history.ok(node, "read", (), state(end));
         }
-        let (history, own, budget) = (history.into_history(), OwnUpdates::Finally, &Budget::AMPLE);
-        let (model, defined) = match has_clocks {
+        let (history, own, budget) = (history.into_history(), LocalVisibility::Eventual, &Budget::DEFAULT);
+        let (model, expected) = match has_clocks {
             true => (
                 ModelKind::MvRegister,
-                judge_own(&MultiValues::default(), own, &history, budget),
+                check_node_views(&MvRegisters::default(), own, &history, budget),
             ),
             false => (
                 ModelKind::LwwRegister,
-                judge_own(&LastWriters::default(), own, &history, budget),
+                check_node_views(&LwwRegisters::default(), own, &history, budget),
             ),
         };
-        let ruled = super::register::judge(&history, model, Settings::default().initial);
-        prop_assert_eq!(ruled.map(|j| j.verdict()), defined.map(|j| j.verdict()));
+        let actual = super::register::check(&history, model, Settings::default().initial);
+        prop_assert_eq!(actual.map(|j| j.verdict()), expected.map(|j| j.verdict()));
     }
 }

@@ -1,64 +1,69 @@
-//! Eventual consistency of any object, by its definition.
+//! Checks eventual consistency of any object directly from the definition.
 //!
-//! What a node shows must look like one object that receives updates late: each at any time until
-//! the node's last final read. So for every node the history is judged as linearizable in which the
-//! updates last until then, and the reads of other nodes are left out. In the end all nodes show
-//! the same. (Replication-aware linearizability without causality: Wang and others, 2019.)
+//! Each node must behave like a single object that may apply an update late, at any time before the
+//! node's last final read. For each node, the checker builds a view of the history that extends
+//! updates until that read and omits the reads of other nodes. Every view must be linearizable, and
+//! the final reads of all nodes must agree. This is replication-aware linearizability (Wang et al.,
+//! 2019) without causality.
 //!
-//! Takes a search for each node.
+//! Runs one linearizability check per object and node.
 
-use crate::judge::by_key::{ByKey, parts};
-use crate::judge::engine::violation;
+use crate::judge::by_key::{KeyIndex, parse_parts};
+use crate::judge::engine::find_violation;
 use crate::judge::is_linearizable::is_linearizable;
-use crate::judge::object::{Object, OpOf};
-use crate::judge::outcome::{Judgement, UnsupportedOp, Violation};
-use crate::judge::parts::Part;
+use crate::judge::object::{Object, ObjectOp};
+use crate::judge::outcome::{Report, UnsupportedOp, Violation};
+use crate::judge::parts::Subhistory;
 use crate::model::{Model, Role};
-use crate::recorded::{History, Recorded, Replicas};
-use crate::run::Findings;
+use crate::recorded::{History, Op, Replicas};
+use crate::run::AnomalyCollector;
 use crate::search::Budget;
-use crate::timed::{NEVER, rank};
-use crate::words::listed;
+use crate::timed::{NEVER, assign_positions};
+use crate::words::format_list;
 
-/// When a node must show the updates that it acknowledged itself.
+/// The point at which a node's own acknowledged updates must be visible on that node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum OwnUpdates {
-    /// From its acknowledgement on.
-    AtOnce,
-    /// In the end.
-    Finally,
+pub(super) enum LocalVisibility {
+    /// As soon as the update is acknowledged.
+    Immediate,
+    /// By the node's last final read.
+    Eventual,
 }
 
-/// Judges each object by what every node shows of it.
-pub(super) fn judge_own<O: Object>(
+/// Checks that each node's view of each object is linearizable and that the final reads agree.
+///
+/// # Errors
+///
+/// Fails if `object` does not support an operation in the history.
+pub(super) fn check_node_views<O: Object>(
     object: &O,
-    own: OwnUpdates,
+    visibility: LocalVisibility,
     history: &History,
     budget: &Budget<'_>,
-) -> Result<Judgement, UnsupportedOp> {
-    let is_read = |op: &Recorded| matches!(super::function(history, op), "read" | "contains");
-    let views = Views {
+) -> Result<Report, UnsupportedOp> {
+    let is_read = |op: &Op| matches!(super::canonical_function(history, op), "read" | "contains");
+    let views = NodeViews {
         object,
-        own,
+        visibility,
         history,
-        replicas: Replicas::of(history, is_read),
+        replicas: Replicas::from_history(history, is_read),
     };
-    let (mut findings, mut undecided) = (Findings::new(), Vec::new());
-    let (mut objects, mut judged) = (0, 0);
-    for key_ops in ByKey::of(history).groups() {
-        for part in parts(object, history, key_ops)?.all {
+    let (mut anomalies, mut undecided) = (AnomalyCollector::new(), Vec::new());
+    let (mut objects, mut checked) = (0, 0);
+    for key_ops in KeyIndex::new(history).groups() {
+        for part in parse_parts(object, history, key_ops)?.all {
             objects += 1;
-            judged += part.ops.len();
-            if let Some(found) = views.diverged(&part) {
-                findings.add(|| found);
+            checked += part.ops.len();
+            if let Some(divergence) = views.find_divergence(&part) {
+                anomalies.push_with(|| divergence);
             }
             for (node, name) in (0..).zip(&views.replicas.names) {
-                let view = views.of(&part, node);
+                let view = views.build(&part, node);
                 match is_linearizable(object, &view.ops, budget) {
                     Some(true) => {}
                     Some(false) => {
-                        if let Some(found) = violation(object, history, &view, budget) {
-                            findings.add(|| found);
+                        if let Some(found) = find_violation(object, history, &view, budget) {
+                            anomalies.push_with(|| found);
                         }
                     }
                     None => undecided.push(name.clone()),
@@ -66,8 +71,8 @@ pub(super) fn judge_own<O: Object>(
             }
         }
     }
-    let doubt = if !undecided.is_empty() {
-        let nodes = listed(&undecided);
+    let unknown_reason = if !undecided.is_empty() {
+        let nodes = format_list(&undecided);
         Some(format!(
             "Could not determine whether all reads on {nodes} are valid."
         ))
@@ -76,89 +81,89 @@ pub(super) fn judge_own<O: Object>(
     } else {
         None
     };
-    Ok(Judgement {
-        noun: object.noun(),
-        objects,
-        judged,
-        doubt,
-        ..Judgement::of(findings)
+    Ok(Report {
+        noun: object.type_name(),
+        object_count: objects,
+        checked_ops: checked,
+        unknown_reason,
+        ..Report::from_violations(anomalies)
     })
 }
 
-struct Views<'a, O> {
+struct NodeViews<'a, O> {
     object: &'a O,
-    own: OwnUpdates,
+    visibility: LocalVisibility,
     history: &'a History,
     replicas: Replicas,
 }
 
-impl<O: Object> Views<'_, O> {
-    fn observes(&self, op: &OpOf<O>) -> bool {
-        self.object.model().role(op) == Role::Observes
+impl<O: Object> NodeViews<'_, O> {
+    fn is_read(&self, op: &ObjectOp<O>) -> bool {
+        self.object.model().role(op) == Role::Observer
     }
 
-    /// The call of the last final read of a node.
-    fn last_call(&self, part: &Part<OpOf<O>>, node: u32) -> Option<u32> {
-        let numbers = part.numbers.iter().map(|number| *number as usize);
-        let finals =
-            numbers.filter(|n| self.replicas.is_final[*n] && self.replicas.of_op[*n] == node);
+    /// Returns the invocation position of the last final read on `node`.
+    fn last_final_read_call(&self, part: &Subhistory<ObjectOp<O>>, node: u32) -> Option<u32> {
+        let numbers = part.op_indices.iter().map(|number| *number as usize);
+        let finals = numbers
+            .filter(|n| self.replicas.is_final[*n] && self.replicas.replica_by_op[*n] == node);
         finals.map(|n| self.history.ops[n].call).max()
     }
 
-    /// All updates, and the reads of one node.
-    fn of(&self, part: &Part<OpOf<O>>, node: u32) -> Part<OpOf<O>> {
-        let last_call = self.last_call(part, node);
+    /// Builds the view of `node`, which contains all updates but only that node's reads.
+    fn build(&self, part: &Subhistory<ObjectOp<O>>, node: u32) -> Subhistory<ObjectOp<O>> {
+        let last_call = self.last_final_read_call(part, node);
         let (mut timed, mut numbers) = (Vec::new(), Vec::new());
-        for (op, number) in part.ops.iter().zip(&part.numbers) {
-            let is_here = self.replicas.of_op[*number as usize] == node;
-            let observes = self.observes(&op.op);
-            if observes && !is_here {
+        for (op, number) in part.ops.iter().zip(&part.op_indices) {
+            let is_local = self.replicas.replica_by_op[*number as usize] == node;
+            let observes = self.is_read(&op.op);
+            if observes && !is_local {
                 continue;
             }
-            let is_late = !(observes || is_here && self.own == OwnUpdates::AtOnce);
+            let is_late = !(observes || is_local && self.visibility == LocalVisibility::Immediate);
             let ret = match op.ret {
                 NEVER => None,
-                // Just before the last final read.
+                // A delayed update must take effect before the last final read starts.
                 _ if is_late => last_call.map(|call| (2 * u64::from(call)).saturating_sub(1)),
                 ret => Some(2 * u64::from(ret)),
             };
             timed.push((2 * u64::from(op.call), ret, op.op.clone()));
             numbers.push(*number);
         }
-        Part {
+        Subhistory {
             key: part.key,
             element: part.element,
-            ops: rank(timed),
-            numbers,
+            ops: assign_positions(timed),
+            op_indices: numbers,
             failed: Vec::new(),
         }
     }
 
-    /// Two nodes whose last final reads returned different results.
-    fn diverged(&self, part: &Part<OpOf<O>>) -> Option<Violation> {
+    /// Returns a violation if the last final reads of two nodes differ.
+    fn find_divergence(&self, part: &Subhistory<ObjectOp<O>>) -> Option<Violation> {
         let mut last: Vec<Option<usize>> = vec![None; self.replicas.names.len()];
-        for (at, number) in part.numbers.iter().enumerate() {
+        for (at, number) in part.op_indices.iter().enumerate() {
             let number = *number as usize;
-            if self.observes(&part.ops[at].op) && self.replicas.is_final[number] {
-                last[self.replicas.of_op[number] as usize] = Some(at);
+            if self.is_read(&part.ops[at].op) && self.replicas.is_final[number] {
+                last[self.replicas.replica_by_op[number] as usize] = Some(at);
             }
         }
         let last: Vec<usize> = last.into_iter().flatten().collect();
         let mut pairs = last.windows(2);
         let pair = pairs.find(|pair| part.ops[pair[0]].op != part.ops[pair[1]].op)?;
-        let numbers = [part.numbers[pair[0]], part.numbers[pair[1]]];
+        let numbers = [part.op_indices[pair[0]], part.op_indices[pair[1]]];
         let [one, other] = [0, 1].map(|at| {
-            let node = self.replicas.of_op[numbers[at] as usize] as usize;
-            let did = self
+            let node = self.replicas.replica_by_op[numbers[at] as usize] as usize;
+            let description = self
                 .object
-                .did(&part.ops[pair[at]].op, &self.history.values);
-            format!("{} {did}", self.replicas.names[node])
+                .describe_op(&part.ops[pair[at]].op, &self.history.values);
+            format!("{} {description}", self.replicas.names[node])
         });
         let text = format!("in the final reads, {one}, but {other}.");
         Some(Violation {
             key: part.key,
             element: part.element,
-            ..super::violation("diverged", text, numbers)
+            ..super::new_violation("diverged", text, numbers)
         })
     }
 }

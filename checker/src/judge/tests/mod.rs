@@ -1,17 +1,18 @@
-//! The explanations of violations in reports.
+//! Tests for how reports explain violations.
 
 mod objects;
 mod registers;
 mod small_models;
 
-use super::{Judgement, ModelKind, Settings};
+use super::{ModelKind, Report, Settings};
 use crate::Verdict;
-use crate::recorded::{History, read_notation};
+use crate::recorded::{History, read_diagram};
 use crate::search::Budget;
 
-/// Reads a picture. Its operations share lines, so each is named by its index instead.
-fn numbered(picture: &str) -> History {
-    let (mut history, error) = read_notation(picture);
+/// Parses a timeline diagram. Operations in a diagram share lines, so this sets each operation's
+/// line number to its index.
+fn parse_diagram(diagram: &str) -> History {
+    let (mut history, error) = read_diagram(diagram);
     assert_eq!(error, None);
     for (index, op) in (0..).zip(&mut history.ops) {
         op.call_line = index;
@@ -19,26 +20,27 @@ fn numbered(picture: &str) -> History {
     history
 }
 
-pub(super) fn explain(named: ModelKind, picture: &str) -> String {
-    let history = numbered(picture);
-    let judgement = named.judge(&Settings::default(), &history, &Budget::AMPLE);
-    shown(&judgement.expect("operations of this model"))
+/// Checks a diagram against a model and formats its only violation.
+pub(super) fn explain(model: ModelKind, diagram: &str) -> String {
+    let history = parse_diagram(diagram);
+    let report = model.check(&Settings::default(), &history, &Budget::DEFAULT);
+    format_violation(&report.expect("the model supports all operations"))
 }
 
-fn shown(judgement: &Judgement) -> String {
-    assert_eq!(judgement.verdict(), Verdict::Invalid);
-    let [violation] = &judgement.violations[..] else {
-        panic!("{judgement:?}");
+fn format_violation(report: &Report) -> String {
+    assert_eq!(report.verdict(), Verdict::Invalid);
+    let [violation] = &report.violations[..] else {
+        panic!("{report:?}");
     };
-    let mut text = wrapped(&format!("{}: {}", violation.kind, violation.summary));
+    let mut text = wrap_lines(&format!("{}: {}", violation.kind, violation.summary));
     for step in &violation.steps {
-        text += &wrapped(&format!("\n- {step}"));
+        text += &wrap_lines(&format!("\n- {step}"));
     }
-    text + &format!("\nops {:?}, proof {:?}", violation.ops, violation.proof)
+    text + &format!("\nops {:?}, proof {:?}", violation.ops, violation.witness)
 }
 
-/// Wraps lines, so that the snapshots fit a screen.
-fn wrapped(text: &str) -> String {
+/// Wraps long lines to keep the snapshots readable.
+fn wrap_lines(text: &str) -> String {
     let mut wrapped = String::new();
     let mut column = 0;
     for word in text.split_inclusive(' ') {

@@ -1,9 +1,9 @@
-//! Queues, stacks, sets, counters, locks, versions and logs.
+//! Tests for violations of queues, stacks, sets, counters, locks, versioned registers and logs.
 
 use super::*;
 
 #[test]
-fn a_queue_out_of_order() {
+fn queue_out_of_order() {
     insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|  |- dequeue 1 -|"), @r"
     out-of-order: Wrong order: op 2 dequeued 2, but 1 was still ahead of it in the queue.
     - Op 0 enqueued 1 and completed before the enqueue of 2 (op 1) started.
@@ -13,7 +13,7 @@ fn a_queue_out_of_order() {
 }
 
 #[test]
-fn a_value_lost_by_a_queue() {
+fn queue_lost_value() {
     insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|"), @r"
     lost-value: Lost value: op 2 dequeued 2, but 1 was ahead of it and was never dequeued.
     - Op 0 enqueued 1 and completed before the enqueue of 2 (op 1) started.
@@ -22,7 +22,7 @@ fn a_value_lost_by_a_queue() {
 }
 
 #[test]
-fn a_value_missed_by_a_queue() {
+fn queue_missed_value() {
     insta::assert_snapshot!(explain(ModelKind::FifoQueue, "
         0: |- enqueue 1 -|                        |- dequeue 1 -|
         1:                 |- enqueue 2 -|                         |- dequeue 2 -|
@@ -36,7 +36,7 @@ fn a_value_missed_by_a_queue() {
 }
 
 #[test]
-fn a_value_taken_twice() {
+fn queue_duplicate_dequeue() {
     insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- dequeue 1 -|  |- dequeue 1 -|"), @r"
     taken-twice: Duplicate removal: op 1 dequeued 1 and op 2 dequeued 1, but that value was 
       enqueued only once (op 0).
@@ -45,7 +45,7 @@ fn a_value_taken_twice() {
 }
 
 #[test]
-fn a_repeated_value_taken_too_often() {
+fn queue_repeated_value_dequeued_too_often() {
     insta::assert_snapshot!(explain(ModelKind::Queue, "
         0: |- enqueue 1 -|  |- enqueue 1 -|  |- enqueue 2 -|
         1:    |- dequeue 1 -|  |- dequeue 2 -|  |- dequeue 1 -|  |- dequeue 1 -|
@@ -81,7 +81,7 @@ fn a_repeated_value_taken_too_often() {
 }
 
 #[test]
-fn a_search_reports_relevant_values_only() {
+fn search_witness_omits_unrelated_values() {
     insta::assert_snapshot!(explain(ModelKind::FifoQueue, "
         0: |- enqueue 3 -| |- enqueue 3 -| |- dequeue 3 -| |- enqueue 1 -| |- enqueue 2 -|
         1:                   |- dequeue 3 -|                                 |- dequeue 2 -|
@@ -95,7 +95,7 @@ fn a_search_reports_relevant_values_only() {
 }
 
 #[test]
-fn a_value_that_was_never_put_in() {
+fn queue_unexpected_value() {
     insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- dequeue 7 -|"), @r"
     never-put: Unexpected value: op 1 dequeued 7, but that value was never enqueued.
     ops [1], proof [1]
@@ -103,7 +103,7 @@ fn a_value_that_was_never_put_in() {
 }
 
 #[test]
-fn a_value_lost_by_a_stack() {
+fn stack_lost_value() {
     insta::assert_snapshot!(explain(ModelKind::Stack, "0: |- push 1 -|  |- push 2 -|  |- pop 1 -|"), @r"
     lost-value: Lost value: a value was never popped, although a value below it was.
     - Op 0 pushed 1 and completed before op 1 started.
@@ -114,7 +114,7 @@ fn a_value_lost_by_a_stack() {
 }
 
 #[test]
-fn a_long_fork_of_a_set() {
+fn set_long_fork() {
     insta::assert_snapshot!(explain(ModelKind::GSet, "
         0: |- add 1 ---------------|
         1: |- add 2 ---------------|
@@ -129,7 +129,7 @@ fn a_long_fork_of_a_set() {
 }
 
 #[test]
-fn a_stale_read_of_a_set() {
+fn set_stale_read() {
     insta::assert_snapshot!(explain(ModelKind::GSet, "0: |- add 1 -|  |- add 2 -|  |- read [2] -|"), @r"
     stale-read: Stale read: op 2 read [2], but the result should contain 1.
     - Op 0 added 1 and completed before op 2 started.
@@ -138,7 +138,7 @@ fn a_stale_read_of_a_set() {
 }
 
 #[test]
-fn a_counter_that_misses_an_add() {
+fn counter_missed_add() {
     insta::assert_snapshot!(explain(ModelKind::Counter, "0: |- add 2 -|  |- add 3 -|  |- read 3 -|"), @r"
     missed-add: Missed updates: op 2 read 3, expected at least 5.
     - Before the read started, 2 acknowledged operations had added 5.
@@ -147,7 +147,7 @@ fn a_counter_that_misses_an_add() {
 }
 
 #[test]
-fn a_counter_with_a_phantom_add() {
+fn counter_phantom_add() {
     insta::assert_snapshot!(explain(ModelKind::Counter, "
         0: |- add 2 -|  |- read 6 -|
         1:       |- add 3 --...
@@ -159,7 +159,7 @@ fn a_counter_with_a_phantom_add() {
 }
 
 #[test]
-fn a_stale_read_of_a_counter() {
+fn counter_stale_read() {
     insta::assert_snapshot!(explain(ModelKind::Counter, "
         0: |- add 2 -----------------------------------|
         1:             |- read 2 -|  |- read 0 -|
@@ -172,7 +172,7 @@ fn a_stale_read_of_a_counter() {
 }
 
 #[test]
-fn a_priority_queue_that_passes_the_greatest_value() {
+fn priority_queue_skips_greatest_value() {
     insta::assert_snapshot!(explain(ModelKind::PriorityQueue, "0: |- insert 9 -|  |- insert 3 -|  |- take 3 -|  |- take 9 -|"), @r"
     not-greatest: Wrong priority order: op 2 removed 3, but a greater value was present.
     - The value 9 was present from the completion of op 0 until the start of op 3.
@@ -181,7 +181,7 @@ fn a_priority_queue_that_passes_the_greatest_value() {
 }
 
 #[test]
-fn a_stack_out_of_order() {
+fn stack_out_of_order() {
     insta::assert_snapshot!(explain(ModelKind::Stack, "0: |- push 1 -|  |- push 2 -|  |- pop 1 -|  |- pop 2 -|"), @r"
     out-of-order: Wrong order: values were not popped in last-in, first-out order.
     - Op 0 pushed 1 and completed before op 1 started.
@@ -193,7 +193,7 @@ fn a_stack_out_of_order() {
 }
 
 #[test]
-fn a_value_missed_by_a_bag() {
+fn unordered_queue_missed_value() {
     insta::assert_snapshot!(explain(ModelKind::Queue, "0: |- enqueue 1 -|  |- dequeue null -|  |- dequeue 1 -|"), @r"
     missed-value: Missed value: op 1 found the unordered queue empty, but it held at least 
       one value throughout that operation.
@@ -203,7 +203,7 @@ fn a_value_missed_by_a_bag() {
 }
 
 #[test]
-fn two_holders_at_once() {
+fn mutex_with_two_holders() {
     insta::assert_snapshot!(explain(ModelKind::Mutex, "
         0: |- acquire -|                 |- release -|
         1:                |- acquire -|
@@ -220,7 +220,7 @@ fn two_holders_at_once() {
 }
 
 #[test]
-fn a_fencing_token_that_decreases() {
+fn mutex_released_by_non_holder() {
     insta::assert_snapshot!(explain(ModelKind::Mutex, "
         0: |- acquire -| |- release -|
         1:                               |- release -|
@@ -231,7 +231,7 @@ fn a_fencing_token_that_decreases() {
 }
 
 #[test]
-fn a_lock_that_is_released_twice() {
+fn semaphore_released_twice() {
     insta::assert_snapshot!(explain(ModelKind::Semaphore, "
         0: |- acquire -| |- release -| |- release -|
     "), @r"
@@ -243,7 +243,7 @@ fn a_lock_that_is_released_twice() {
 }
 
 #[test]
-fn an_element_seen_after_its_removal() {
+fn set_contains_removed_element() {
     insta::assert_snapshot!(explain(ModelKind::Set, "
         0: |- add 5 -|  |- remove 5 -|  |- contains 5 = true -|  |- contains 6 = false -|
     "), @r"
@@ -256,7 +256,7 @@ fn an_element_seen_after_its_removal() {
 }
 
 #[test]
-fn a_whole_set_with_a_removed_element() {
+fn set_read_includes_removed_element() {
     insta::assert_snapshot!(explain(ModelKind::Set, "0: |- add 5 -|  |- remove 5 -|  |- read [5] -|"), @r"
     seen-after-removal: Read after removal: op 2 read [5], but 5 had already been removed.
     - Op 0 added 5 and completed before op 1 started.
@@ -268,7 +268,7 @@ fn a_whole_set_with_a_removed_element() {
 }
 
 #[test]
-fn a_read_of_an_older_timestamp() {
+fn lww_register_stale_read() {
     insta::assert_snapshot!(explain(ModelKind::LwwRegister, "0: |- write [\"a\",5] -|  |- write [\"b\",3] -|  |- read [\"b\",3] -|"), @r#"
     stale-read: Stale read: op 2 read "b" with timestamp 3, expected timestamp 5 or newer.
     - Op 0 wrote "a" with timestamp 5 and completed before op 2 started.
@@ -277,7 +277,7 @@ fn a_read_of_an_older_timestamp() {
 }
 
 #[test]
-fn a_read_of_a_version_that_was_outdated_when_written() {
+fn lww_register_read_of_superseded_write() {
     insta::assert_snapshot!(explain(ModelKind::LwwRegister, "
         0: |- write [1,9] -|  |- write [2,5] -|
         1:   |--------------- read [2,5] --------------|
@@ -291,7 +291,7 @@ fn a_read_of_a_version_that_was_outdated_when_written() {
 }
 
 #[test]
-fn a_lost_sibling() {
+fn mv_register_lost_sibling() {
     insta::assert_snapshot!(explain(ModelKind::MvRegister, "0: |- write [1,[1,0]] -|  |- write [2,[0,1]] -|  |- read [[2,[0,1]]] -|"), @r"
     stale-read: Stale read: op 2 read 2 with clock [0, 1], expected 1 with clock [1, 0] or a 
       version that supersedes it.
@@ -301,7 +301,7 @@ fn a_lost_sibling() {
 }
 
 #[test]
-fn a_log_whose_offsets_begin_with_one() {
+fn log_with_one_based_offsets() {
     insta::assert_snapshot!(explain(ModelKind::Log, "0: |- append 5 = 1 -|  |- append 6 = 2 -|"), @r"
     too-far: Offset out of range: op 1 appended 6 at offset 2, but too few values were 
       appended to reach that offset.
@@ -312,7 +312,7 @@ fn a_log_whose_offsets_begin_with_one() {
 }
 
 #[test]
-fn a_long_fork_of_a_log() {
+fn log_long_fork() {
     insta::assert_snapshot!(explain(ModelKind::Log, "
         0: |- append 1 = null -|  |- read [1,2] -|
         1: |- append 2 = null -|  |- read [2,1] -|
@@ -324,25 +324,25 @@ fn a_long_fork_of_a_log() {
 }
 
 #[test]
-fn all_wrong_values_are_named() {
-    let puts: String = (0..20).map(|n| format!("|- enqueue {n} -|  ")).collect();
+fn report_lists_all_affected_values() {
+    let enqueues: String = (0..20).map(|n| format!("|- enqueue {n} -|  ")).collect();
     let all = "[1,2,4,5,7,8,10,11,13,14,16,17,19,4,5]";
-    insta::assert_snapshot!(explain(ModelKind::Queue, &format!("0: {puts}|- drain = {all} -|")), @r"
+    insta::assert_snapshot!(explain(ModelKind::Queue, &format!("0: {enqueues}|- drain = {all} -|")), @r"
     taken-twice: Duplicate removal: op 20 dequeued 4 twice, but that value was enqueued only 
       once (op 4).
     - In total, 7 values were never removed: 0, 3, 6, 9, 12, 15 and 18.
     - In total, 2 values were removed more times than they were added: 4 and 5.
     ops [4, 20], proof [4, 20]
     ");
-    let picture = "0: |- add 1 -|  |- add 2 -|  |- add 3 -|  |- read [3] -|";
-    insta::assert_snapshot!(explain(ModelKind::GSet, picture), @r"
+    let diagram = "0: |- add 1 -|  |- add 2 -|  |- add 3 -|  |- read [3] -|";
+    insta::assert_snapshot!(explain(ModelKind::GSet, diagram), @r"
     stale-read: Stale read: op 3 read [3], but the result should contain 1.
     - Op 0 added 1 and completed before op 3 started.
     - In total, 2 values are missing from the read: 1 and 2.
     ops [0, 3], proof [0, 3]
     ");
-    let picture = "0: |- append 1 -|  |- append 2 -|  |- append 3 -|  |- read [3] -|";
-    insta::assert_snapshot!(explain(ModelKind::Log, picture), @r"
+    let diagram = "0: |- append 1 -|  |- append 2 -|  |- append 3 -|  |- read [3] -|";
+    insta::assert_snapshot!(explain(ModelKind::Log, diagram), @r"
     missed-value: Missed value: op 3 read [3], but a value that was appended earlier is 
       missing.
     - Op 0 appended 1.
@@ -352,9 +352,9 @@ fn all_wrong_values_are_named() {
 }
 
 #[test]
-fn a_reentrant_acquire_is_explained() {
-    let again = "0: |- acquire -|  |- acquire -|  |- release -|  |- release -|";
-    insta::assert_snapshot!(explain(ModelKind::Mutex, again), @r"
+fn reentrant_acquire_suggests_reentrant_mutex() {
+    let diagram = "0: |- acquire -|  |- acquire -|  |- release -|  |- release -|";
+    insta::assert_snapshot!(explain(ModelKind::Mutex, diagram), @r"
     too-many-holders: Too many lock holders: process 0 acquired the mutex while already 
       holding it.
     - Process 0 acquired the lock (op 0).

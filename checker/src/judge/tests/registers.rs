@@ -1,21 +1,22 @@
-//! Registers, and properties of all objects.
+//! Tests for register violations and for behavior that all models share.
 
 use super::*;
-use crate::judge::{FailedCas, Registers, judge};
+use crate::judge::{FailedCas, Registers, check_linearizability};
 use crate::recorded::Val;
 
-fn judged(picture: &str) -> Judgement {
-    let history = numbered(picture);
-    let registers = Registers::new(Val::NULL, FailedCas::FoundAnother);
-    judge(&registers, &history, &Budget::AMPLE, true).expect("operations of a register")
+fn check_register(diagram: &str) -> Report {
+    let history = parse_diagram(diagram);
+    let registers = Registers::new(Val::NULL, FailedCas::Mismatch);
+    check_linearizability(&registers, &history, &Budget::DEFAULT, true)
+        .expect("all operations are register operations")
 }
 
-fn explain_register(picture: &str) -> String {
-    shown(&judged(picture))
+fn explain_register(diagram: &str) -> String {
+    format_violation(&check_register(diagram))
 }
 
 #[test]
-fn a_stale_read() {
+fn stale_read() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 2 -|  |- read 2 -|  |- read 1 -|
     "), @r"
@@ -28,7 +29,7 @@ fn a_stale_read() {
 }
 
 #[test]
-fn a_stale_read_of_the_initial_value() {
+fn stale_read_of_initial_value() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- read null -|
     "), @r"
@@ -40,7 +41,7 @@ fn a_stale_read_of_the_initial_value() {
 }
 
 #[test]
-fn a_stale_read_is_reported_and_not_the_correct_one_after_it() {
+fn reports_stale_read_instead_of_later_correct_read() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 2 -|
         1:                               |- read 1 -|  |- read 2 -|
@@ -63,7 +64,7 @@ fn a_stale_read_is_reported_and_not_the_correct_one_after_it() {
 }
 
 #[test]
-fn a_stale_read_after_a_read_of_a_pending_write() {
+fn stale_read_after_read_of_pending_write() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |------------- write 2 --------------|
         1:                  |- read 2 -|  |- read 1 -|  |- read 1 -|
@@ -77,7 +78,7 @@ fn a_stale_read_after_a_read_of_a_pending_write() {
 }
 
 #[test]
-fn a_compare_and_set_of_a_stale_value() {
+fn cas_of_stale_value() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 2 -|  |- cas [1,3] -|  |- read 3 -|
     "), @r"
@@ -90,7 +91,7 @@ fn a_compare_and_set_of_a_stale_value() {
 }
 
 #[test]
-fn a_future_read_of_a_repeated_value() {
+fn future_read_of_repeated_value() {
     insta::assert_snapshot!(explain_register("
         0: |- write 3 -|  |- read 1 -|  |- write 1 -|  |- write 1 -|
     "), @r"
@@ -101,7 +102,7 @@ fn a_future_read_of_a_repeated_value() {
 }
 
 #[test]
-fn a_thin_air_read() {
+fn thin_air_read() {
     insta::assert_snapshot!(explain_register("0: |- write 1 -|  |- read 7 -|"), @r"
     thin-air-read: Unexpected value: op 1 read 7, but no operation wrote 7.
     - The initial value is null.
@@ -110,7 +111,7 @@ fn a_thin_air_read() {
 }
 
 #[test]
-fn a_future_read() {
+fn future_read() {
     insta::assert_snapshot!(explain_register("0: |- read 1 -|  |- write 1 -|"), @r"
     future-read: Future read: op 0 read 1, but 1 had not been written yet.
     - The first write of that value is op 1, which started after op 0 completed.
@@ -119,7 +120,7 @@ fn a_future_read() {
 }
 
 #[test]
-fn a_double_compare_and_set() {
+fn conflicting_cas() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- cas [1,2] -|
         1:                  |- cas [1,3] -|
@@ -132,7 +133,7 @@ fn a_double_compare_and_set() {
 }
 
 #[test]
-fn a_stale_read_after_a_compare_and_set() {
+fn stale_read_after_cas() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- cas [1,2] -|  |- read 1 -|
     "), @r"
@@ -144,7 +145,7 @@ fn a_stale_read_after_a_compare_and_set() {
 }
 
 #[test]
-fn a_stale_read_of_a_repeated_value() {
+fn stale_read_with_repeated_writes() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 2 -|  |- write 1 -|  |- read 2 -|
         1:                           |- write 3 -|
@@ -158,7 +159,7 @@ fn a_stale_read_of_a_repeated_value() {
 }
 
 #[test]
-fn a_stale_read_of_the_initial_value_with_repeated_writes() {
+fn stale_read_of_initial_value_with_repeated_writes() {
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|  |- write 1 -|  |- read null -|
     "), @r"
@@ -171,7 +172,7 @@ fn a_stale_read_of_the_initial_value_with_repeated_writes() {
 }
 
 #[test]
-fn repeated_values_are_searched() {
+fn repeated_values_fall_back_to_search() {
     insta::assert_snapshot!(explain_register("
         0: |- write 3 -|  |- write 3 -|  |- read 1 -|  |- read 2 -|  |- read 1 -|
         1:          |--------------- write 1 ----------------------------------|
@@ -185,32 +186,35 @@ fn repeated_values_are_searched() {
 }
 
 #[test]
-fn a_linearizable_history_is_valid_and_has_an_order() {
-    let judgement = judged(
+fn valid_history_has_linearization() {
+    let report = check_register(
         "
         0: |- write 1 -|  |- read 2 -|
         1:       |- write 2 --...
     ",
     );
-    assert_eq!(judgement.verdict(), Verdict::Valid);
-    assert_eq!(judgement.orders, [(Val::NULL, vec![0, 1, 2])]);
+    assert_eq!(report.verdict(), Verdict::Valid);
+    assert_eq!(report.linearizations, [(Val::NULL, vec![0, 1, 2])]);
     assert_eq!(
-        judgement.methods.into_iter().collect::<Vec<_>>(),
+        report.methods.into_iter().collect::<Vec<_>>(),
         [("zones", 1)]
     );
 }
 
 #[test]
-fn a_history_without_answers_is_not_valid() {
-    assert_eq!(judged("0: |- read --...").verdict(), Verdict::Unknown);
+fn history_without_responses_is_unknown() {
+    assert_eq!(
+        check_register("0: |- read --...").verdict(),
+        Verdict::Unknown
+    );
 }
 
 #[test]
-fn operations_of_other_objects_are_refused() {
-    let (history, _) = read_notation("0: |- enqueue 1 -|");
-    let registers = Registers::new(Val::NULL, FailedCas::DidNothing);
-    let error =
-        judge(&registers, &history, &Budget::AMPLE, false).expect_err("no operation of a register");
+fn rejects_unsupported_operations() {
+    let (history, _) = read_diagram("0: |- enqueue 1 -|");
+    let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
+    let error = check_linearizability(&registers, &history, &Budget::DEFAULT, false)
+        .expect_err("registers do not support enqueue");
     assert_eq!(
         error.to_string(),
         "line 1: unknown register function `enqueue` (expected read, write or cas)"
@@ -218,7 +222,7 @@ fn operations_of_other_objects_are_refused() {
 }
 
 #[test]
-fn an_aborted_read() {
+fn aborted_read() {
     insta::assert_snapshot!(explain(ModelKind::CasRegister, "0: |- write 1 -x  |- read 1 -|"), @r"
     aborted-read: Aborted read: op 1 read 1, but that result depends on a failed operation 
       (op 0, which wrote 1).
@@ -229,7 +233,7 @@ fn an_aborted_read() {
 }
 
 #[test]
-fn earlier_operations_are_not_part_of_the_proof() {
+fn witness_omits_earlier_operations() {
     insta::assert_snapshot!(explain(ModelKind::CasRegister, "
         0: |- write 1 -|  |- write 2 -|  |- write 4 -|  |- read 1 -|  |- read 2 -|  |- read 1 -|
         1:      |- write 3 -|    |- read 3 -|          |------------ write 1 ------------|
@@ -243,7 +247,7 @@ fn earlier_operations_are_not_part_of_the_proof() {
 }
 
 #[test]
-fn a_compare_and_set_without_a_linearization_point() {
+fn cas_without_linearization_point() {
     insta::assert_snapshot!(explain(ModelKind::CasRegister, "
         0: |- write 1 -|  |- cas [1,2] -|  |- cas [1,3] -|  |- cas [1,4] -|
         1:           |--------------------- write 1 ---------------------|

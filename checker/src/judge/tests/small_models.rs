@@ -1,39 +1,39 @@
-//! Models that are judged by search alone.
+//! Tests for models that have no fast path and always use the search.
 
 use super::*;
 
-/// Whether a history that is drawn as a diagram is linearizable by this model.
-fn is_valid(model: ModelKind, picture: &str) -> bool {
-    let (history, error) = read_notation(picture);
+/// Returns whether the history in a timeline diagram is linearizable with respect to `model`.
+fn is_valid(model: ModelKind, diagram: &str) -> bool {
+    let (history, error) = read_diagram(diagram);
     assert_eq!(error, None);
     let settings = Settings {
         permits: 2,
         ..Settings::default()
     };
-    let judgement = model.judge(&settings, &history, &Budget::AMPLE);
-    judgement.expect("operations of the model").verdict() == Verdict::Valid
+    let report = model.check(&settings, &history, &Budget::DEFAULT);
+    report.expect("the model supports all operations").verdict() == Verdict::Valid
 }
 
 #[test]
-fn a_text_keeps_what_is_appended_in_order() {
-    let text = |found: &str| {
+fn string_preserves_append_order() {
+    let is_valid_read = |value: &str| {
         is_valid(
             ModelKind::Text,
             &format!(
                 "
-                0: |- append \"a\" -|                   |- get null = {found} -|
+                0: |- append \"a\" -|                   |- get null = {value} -|
                 1:                  |- append \"b\" -|
                 2:                  |- append \"c\" -|
                 "
             ),
         )
     };
-    assert!(text("\"abc\"") && text("\"acb\""));
-    assert!(!text("\"bac\"") && !text("\"ab\"") && !text("null"));
+    assert!(is_valid_read("\"abc\"") && is_valid_read("\"acb\""));
+    assert!(!is_valid_read("\"bac\"") && !is_valid_read("\"ab\"") && !is_valid_read("null"));
 }
 
 #[test]
-fn a_deque_has_two_ends() {
+fn deque_pops_from_both_ends() {
     let pushed = "0: |- push_back 1 -| |- push_back 2 -| |- push_front 3 -|";
     let deque = |rest: &str| is_valid(ModelKind::Deque, &format!("{pushed} {rest}"));
     assert!(deque(
@@ -44,22 +44,22 @@ fn a_deque_has_two_ends() {
 }
 
 #[test]
-fn a_reentrant_mutex_is_free_after_as_many_releases() {
-    let again = "0: |- acquire -| |- acquire -| |- release -|";
-    assert!(is_valid(ModelKind::ReentrantMutex, again));
-    assert!(!is_valid(ModelKind::Mutex, again));
-    let other = format!("{again}\n1:                                              |- acquire -|");
+fn reentrant_mutex_needs_one_release_per_acquire() {
+    let nested = "0: |- acquire -| |- acquire -| |- release -|";
+    assert!(is_valid(ModelKind::ReentrantMutex, nested));
+    assert!(!is_valid(ModelKind::Mutex, nested));
+    let other = format!("{nested}\n1:                                              |- acquire -|");
     assert!(!is_valid(ModelKind::ReentrantMutex, &other));
 }
 
 #[test]
-fn any_process_releases_a_counting_semaphore() {
-    let picture = "
+fn any_process_can_release_counting_semaphore() {
+    let diagram = "
         0: |- acquire -| |- acquire -|
         1:                              |- release -| |- acquire -|
         ";
-    assert!(is_valid(ModelKind::CountingSemaphore, picture));
-    assert!(!is_valid(ModelKind::Semaphore, picture));
+    assert!(is_valid(ModelKind::CountingSemaphore, diagram));
+    assert!(!is_valid(ModelKind::Semaphore, diagram));
     let three = "0: |- acquire -| |- acquire -| |- acquire -|";
     assert!(!is_valid(ModelKind::CountingSemaphore, three));
 }

@@ -1,52 +1,53 @@
-//! The direct anomalies of transactions, and the weakest level that forbids each.
+//! The kinds of direct anomaly and the weakest isolation level that forbids each.
 
 use crate::Isolation;
 
-/// A direct anomaly; the more telling ones first.
+/// A kind of direct anomaly. Reports list anomalies in this order, most informative first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
-    Altered,
-    ThinAir,
-    Future,
-    Duplicate,
-    OwnFuture,
+pub(super) enum DirectAnomaly {
+    AlteredTxn,
+    ThinAirRead,
+    FutureRead,
+    DuplicateElement,
+    OwnFutureRead,
     /// Adya's G1a.
-    Aborted,
+    AbortedRead,
     DirtyUpdate,
     Internal,
     /// Adya's G1b.
-    Intermediate,
+    IntermediateRead,
     IncompatibleOrder,
     LostUpdate,
 }
 
-impl Kind {
-    /// The name in verdicts.
-    pub(super) fn word(self) -> &'static str {
+impl DirectAnomaly {
+    /// Returns the name used in reports, such as `lost-update`.
+    pub(super) fn as_str(self) -> &'static str {
         match self {
-            Self::Altered => "altered-txn",
-            Self::ThinAir => "thin-air-read",
-            Self::Future => "future-read",
-            Self::Duplicate => "duplicate-element",
-            Self::OwnFuture => "own-future-read",
-            Self::Aborted => "aborted-read",
+            Self::AlteredTxn => "altered-txn",
+            Self::ThinAirRead => "thin-air-read",
+            Self::FutureRead => "future-read",
+            Self::DuplicateElement => "duplicate-element",
+            Self::OwnFutureRead => "own-future-read",
+            Self::AbortedRead => "aborted-read",
             Self::DirtyUpdate => "dirty-update",
             Self::Internal => "internal",
-            Self::Intermediate => "intermediate-read",
+            Self::IntermediateRead => "intermediate-read",
             Self::IncompatibleOrder => "incompatible-order",
             Self::LostUpdate => "lost-update",
         }
     }
 
+    /// Returns whether `level` forbids this anomaly.
     pub(super) fn is_forbidden(self, level: Isolation) -> bool {
         level.implies(match self {
-            Self::Altered | Self::ThinAir | Self::Future | Self::Duplicate => {
+            Self::AlteredTxn | Self::ThinAirRead | Self::FutureRead | Self::DuplicateElement => {
                 Isolation::ReadUncommitted
             }
-            Self::OwnFuture
-            | Self::Aborted
+            Self::OwnFutureRead
+            | Self::AbortedRead
             | Self::DirtyUpdate
-            | Self::Intermediate
+            | Self::IntermediateRead
             | Self::IncompatibleOrder => Isolation::ReadCommitted,
             Self::Internal => Isolation::ReadAtomic,
             Self::LostUpdate => Isolation::CursorStability,

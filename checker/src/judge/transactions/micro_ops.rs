@@ -1,4 +1,4 @@
-//! The transactions of a history as micro-operations, and the writer of each value.
+//! Parses transactions into micro-operations and indexes the writer of each value.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -10,69 +10,76 @@ use crate::recorded::{History, Val};
 pub(super) struct MicroOp {
     pub(super) is_write: bool,
     pub(super) key: Val,
-    /// What is written; for a read what the answer has, if there is one that fits the request.
+    /// The value written or read. A read has a result only if the response matches the request.
     pub(super) value: Val,
 }
 
-/// The origin of a value.
+/// The micro-operation that wrote a value.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Write {
-    /// The number of its transaction.
+    /// The index of the transaction in the history.
     pub(super) op: u32,
-    /// The number of its micro-operation, among those of all transactions.
+    /// The index of the write in `Transactions::micro_ops`.
     pub(super) position: usize,
-    /// Whether its transaction writes the key again.
+    /// Whether the same transaction writes the key again later.
     pub(super) is_intermediate: bool,
 }
 
-/// See the module.
+/// The parsed transactions of a history, with an index of their writes.
 pub(super) struct Transactions<'a> {
     pub(super) history: &'a History,
     pub(super) has_lists: bool,
     pub(super) micro_ops: Vec<MicroOp>,
-    /// By transaction: its first micro-operation. The last entry is the number of all.
+    /// The index of each transaction's first micro-operation, followed by the total count.
     starts: Vec<usize>,
-    /// By transaction: whether its answer repeats its request, but for the values of reads.
-    pub(super) is_echoed: Vec<bool>,
-    /// By key and value.
+    /// For each transaction, whether the response repeats the request, apart from the values read.
+    pub(super) response_matches: Vec<bool>,
+    /// The write of each `(key, value)` pair.
     pub(super) writes: FxHashMap<(Val, Val), Write>,
-    /// By function of a micro-operation: whether it writes; `None` if the model lacks it.
-    functions: FxHashMap<Val, Option<bool>>,
+    /// Caches whether each function name is a write. `None` marks a function that the model does
+    /// not support.
+    is_write_by_function: FxHashMap<Val, Option<bool>>,
 }
 
 impl<'a> Transactions<'a> {
-    /// Parses all operations.
-    pub(super) fn of(model: ModelKind, history: &'a History) -> Result<Self, UnsupportedOp> {
-        let mut all = Self {
+    /// Parses all operations in `history`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a request is malformed, writes null, or repeats a value already written to the same
+    /// key.
+    pub(super) fn parse(model: ModelKind, history: &'a History) -> Result<Self, UnsupportedOp> {
+        let mut txns = Self {
             history,
             has_lists: model == ModelKind::ListAppend,
             micro_ops: Vec::new(),
             starts: vec![0],
-            is_echoed: Vec::new(),
+            response_matches: Vec::new(),
             writes: FxHashMap::default(),
-            functions: FxHashMap::default(),
+            is_write_by_function: FxHashMap::default(),
         };
         for (number, op) in (0..).zip(&history.ops) {
             let line = op.call_line;
-            let taken = all.take_request(op.argument);
-            let taken = taken.and_then(|()| all.index_writes(number));
-            taken.map_err(|what| UnsupportedOp { line, what })?;
-            let is_echoed = all.take_answer(number, op.answer).is_some();
-            all.is_echoed.push(is_echoed);
+            let result = txns.push_request(op.argument);
+            let result = result.and_then(|()| txns.index_writes(number));
+            result.map_err(|message| UnsupportedOp { line, message })?;
+            let is_match = txns.apply_response(number, op.response).is_some();
+            txns.response_matches.push(is_match);
         }
-        Ok(all)
+        Ok(txns)
     }
 
-    /// The positions of the micro-operations of a transaction.
+    /// Returns the range of `micro_ops` that belongs to transaction `op`.
     pub(super) fn positions(&self, op: u32) -> std::ops::Range<usize> {
         self.starts[op as usize]..self.starts[op as usize + 1]
     }
 
-    /// The written values that a read shows: none for null. `None` if a list is something else.
+    /// Returns the written values that a read result contains. Null contains no values. Returns
+    /// `None` if the model uses lists and the result is not a list.
     pub(super) fn elements<'b>(&'b self, read: &'b Val) -> Option<&'b [Val]> {
         match *read {
             Val::NULL => Some(&[]),
-            _ if self.has_lists => self.history.values.items(*read),
+            _ if self.has_lists => self.history.values.list_items(*read),
             _ => Some(std::slice::from_ref(read)),
         }
     }
@@ -81,16 +88,19 @@ impl<'a> Transactions<'a> {
         if self.has_lists { "append" } else { "w" }
     }
 
-    fn micro_op(&mut self, triple: Val) -> Option<MicroOp> {
+    fn parse_micro_op(&mut self, triple: Val) -> Option<MicroOp> {
         let (values, write) = (&self.history.values, self.write_function());
-        let [function, key, value] = *values.items(triple)? else {
+        let [function, key, value] = *values.list_items(triple)? else {
             return None;
         };
-        let is_write = self.functions.entry(function).or_insert_with(|| {
-            let name = values.whole(function);
-            let name = name.trim_matches('"');
-            (name == "r" || name == write).then_some(name == write)
-        });
+        let is_write = self
+            .is_write_by_function
+            .entry(function)
+            .or_insert_with(|| {
+                let name = values.to_json(function);
+                let name = name.trim_matches('"');
+                (name == "r" || name == write).then_some(name == write)
+            });
         Some(MicroOp {
             is_write: (*is_write)?,
             key,
@@ -98,21 +108,21 @@ impl<'a> Transactions<'a> {
         })
     }
 
-    fn micro_ops(&mut self, list: Val) -> Option<Vec<MicroOp>> {
-        let triples = self.history.values.items(list)?.iter();
-        triples.map(|triple| self.micro_op(*triple)).collect()
+    fn parse_micro_ops(&mut self, list: Val) -> Option<Vec<MicroOp>> {
+        let triples = self.history.values.list_items(list)?.iter();
+        triples.map(|triple| self.parse_micro_op(*triple)).collect()
     }
 
-    fn take_request(&mut self, request: Val) -> Result<(), String> {
-        let asked = self.micro_ops(request).ok_or_else(|| {
+    fn push_request(&mut self, request: Val) -> Result<(), String> {
+        let requested = self.parse_micro_ops(request).ok_or_else(|| {
             format!(
                 "a transaction must be a list of [\"{}\", key, value] and [\"r\", key, null], got \
                  {}",
                 self.write_function(),
-                self.history.values.show(request)
+                self.history.values.display(request)
             )
         })?;
-        self.micro_ops.extend(asked);
+        self.micro_ops.extend(requested);
         self.starts.push(self.micro_ops.len());
         Ok(())
     }
@@ -131,7 +141,7 @@ impl<'a> Transactions<'a> {
             };
             let before = self.writes.insert((micro_op.key, micro_op.value), write);
             if before.is_some() || micro_op.value == Val::NULL {
-                let [key, value] = [micro_op.key, micro_op.value].map(|it| self.show(it));
+                let [key, value] = [micro_op.key, micro_op.value].map(|it| self.format_value(it));
                 return Err(format!(
                     "key {key} has already held {value}, but checking transactions requires \
                      unique values per key"
@@ -141,21 +151,25 @@ impl<'a> Transactions<'a> {
         Ok(())
     }
 
-    /// Takes the values of reads, if the answer repeats the request.
-    fn take_answer(&mut self, op: u32, answer: Val) -> Option<()> {
-        let (answered, positions) = (self.micro_ops(answer)?, self.positions(op));
-        let asked = &mut self.micro_ops[positions];
-        let given = |one: &MicroOp| (one.key, one.is_write.then_some(one.value));
-        let is_echoed = asked.iter().map(given).eq(answered.iter().map(given));
-        is_echoed.then(|| asked.copy_from_slice(&answered))
+    /// Fills in the values read from a response. Returns `None` if the response does not match the
+    /// request.
+    fn apply_response(&mut self, op: u32, response: Val) -> Option<()> {
+        let (returned, positions) = (self.parse_micro_ops(response)?, self.positions(op));
+        let requested = &mut self.micro_ops[positions];
+        let request_fields = |one: &MicroOp| (one.key, one.is_write.then_some(one.value));
+        let is_match = requested
+            .iter()
+            .map(request_fields)
+            .eq(returned.iter().map(request_fields));
+        is_match.then(|| requested.copy_from_slice(&returned))
     }
 
-    /// Returns the name of a transaction: `op 7`.
-    pub(super) fn name(&self, op: u32) -> String {
-        self.history.cite(op)
+    /// Returns the label of a transaction in messages, such as `op 7`.
+    pub(super) fn label(&self, op: u32) -> String {
+        self.history.op_label(op)
     }
 
-    pub(super) fn show(&self, value: Val) -> String {
-        self.history.values.show(value)
+    pub(super) fn format_value(&self, value: Val) -> String {
+        self.history.values.display(value)
     }
 }

@@ -1,90 +1,103 @@
-//! Transactions over lists (`append`, `r`) and over registers (`w`, `r`).
+//! Checks transactions over lists (`append`, `r`) and registers (`w`, `r`).
 //!
-//! An operation is a list of micro-operations `[function, key, value]`, and no value is written
-//! twice to a key, so each read names the transactions that it depends on (Kingsbury and Alvaro,
-//! "Elle", 2020). A transaction ties keys together: the history is not taken apart.
+//! Each operation is a list of micro-operations of the form `[function, key, value]`. Written
+//! values are unique per key, so each read identifies the transactions it depends on (Kingsbury and
+//! Alvaro, "Elle", 2020). A transaction can span several keys, so the history is not partitioned by
+//! key.
 //!
-//! - `micro_ops`: the transactions of a history, and the writer of each value.
-//! - `direct`: the anomalies that need no dependency graph; `kinds`: the levels that forbid each.
+//! - `micro_ops` parses the transactions and indexes the writer of each value.
+//! - `direct` finds the anomalies that need no dependency graph.
+//! - `kinds` lists those anomalies and the isolation levels that forbid them.
 //!
-//! Cycles of dependencies are not looked for, so no history is valid: it is invalid or unknown.
+//! The checker does not search for dependency cycles, so the verdict is either invalid or unknown,
+//! never valid.
 
 mod direct;
 mod kinds;
 mod micro_ops;
 
 use super::ModelKind;
-use super::online::Feed;
-use super::outcome::{Judgement, UnsupportedOp, Violation};
+use super::online::IncrementalCheck;
+use super::outcome::{Report, UnsupportedOp, Violation};
 use crate::recorded::History;
 use crate::search::Budget;
-use crate::words::counted;
+use crate::words::pluralize;
 use crate::{EventKind, Isolation, Level};
 use micro_ops::Transactions;
 
-/// Judges a history in time linear in its size, lists that were read included.
-pub(super) fn judge(
+/// Checks a history for the direct anomalies that `level` forbids.
+///
+/// Runs in time linear in the size of the history, including the lists that reads returned.
+///
+/// # Errors
+///
+/// Fails if a transaction is malformed or a written value is not unique for its key.
+pub(super) fn check(
     model: ModelKind,
     level: Isolation,
     history: &History,
-) -> Result<Judgement, UnsupportedOp> {
-    let transactions = Transactions::of(model, history)?;
-    let committed = history.ops.iter().filter(|op| op.end == EventKind::Ok);
-    let judged = committed.count();
-    let doubt = format!(
+) -> Result<Report, UnsupportedOp> {
+    let transactions = Transactions::parse(model, history)?;
+    let committed = history.ops.iter().filter(|op| op.outcome == EventKind::Ok);
+    let checked = committed.count();
+    let unknown_reason = format!(
         "No anomalies were found in {}. Verifying {} also requires a search for dependency cycles, \
          which Splitbrain does not support yet.",
-        counted(judged, "transaction"),
-        level.word()
+        pluralize(checked, "transaction"),
+        level.as_str()
     );
-    Ok(Judgement {
+    Ok(Report {
         noun: "store",
-        objects: 1,
-        judged,
+        object_count: 1,
+        checked_ops: checked,
         level: Level::Isolation(level),
-        doubt: (judged > 0).then_some(doubt),
+        unknown_reason: (checked > 0).then_some(unknown_reason),
         methods: [("direct anomalies", 1)].into(),
-        ..Judgement::of(direct::find(&transactions, level))
+        ..Report::from_violations(direct::find_anomalies(&transactions, level))
     })
 }
 
-/// Judges a growing history anew whenever it has doubled. A direct anomaly of a prefix is one of
-/// the whole history.
-pub(super) struct Growing {
+/// An online checker that rechecks the whole history each time it doubles in length.
+///
+/// This is sound because a direct anomaly in a prefix is also an anomaly in the full history.
+pub(super) struct OnlineTransactionChecker {
     model: ModelKind,
-    /// Number of operations at the last judgement.
-    judged: usize,
+    /// The length of the history at the last check, in operations.
+    checked_len: usize,
 }
 
-impl Growing {
+impl OnlineTransactionChecker {
     pub(super) fn new(model: ModelKind) -> Self {
-        Self { model, judged: 0 }
+        Self {
+            model,
+            checked_len: 0,
+        }
     }
 
-    fn judge(&mut self, history: &History) -> Result<Option<Violation>, UnsupportedOp> {
-        self.judged = history.ops.len();
-        let judgement = judge(self.model, Isolation::StrictSerializable, history)?;
-        Ok(judgement.violations.into_iter().next())
+    fn check(&mut self, history: &History) -> Result<Option<Violation>, UnsupportedOp> {
+        self.checked_len = history.ops.len();
+        let report = check(self.model, Isolation::StrictSerializable, history)?;
+        Ok(report.violations.into_iter().next())
     }
 }
 
-impl Feed for Growing {
+impl IncrementalCheck for OnlineTransactionChecker {
     fn advance(
         &mut self,
         history: &History,
         _: &Budget<'_>,
     ) -> Result<Option<Violation>, UnsupportedOp> {
-        match history.ops.len() > 2 * self.judged {
-            true => self.judge(history),
+        match history.ops.len() > 2 * self.checked_len {
+            true => self.check(history),
             false => Ok(None),
         }
     }
 
-    fn settle(&mut self, history: &History, _: &Budget<'_>) -> Option<Violation> {
-        self.judge(history).ok().flatten()
+    fn flush(&mut self, history: &History, _: &Budget<'_>) -> Option<Violation> {
+        self.check(history).ok().flatten()
     }
 
-    fn kept(&self) -> usize {
-        self.judged
+    fn retained_ops(&self) -> usize {
+        self.checked_len
     }
 }

@@ -1,144 +1,152 @@
-//! Vector clocks: the number of known operations of each chain.
+//! Persistent vector clocks, with one counter per chain of operations.
 //!
-//! A clock is a tree of numbers, and clocks share equal parts. A clock that is joined with another
-//! one takes over its parts, so that the numbers of processes that ended long ago soon are one part
-//! for all. So to join or to compare clocks takes time for the chains in which they differ and not
-//! for all (the aim of tree clocks: Mathur and others, *A tree clock data structure for causal
-//! orderings in concurrent executions*, ASPLOS 2022; they do not share).
+//! A clock is a fixed-height trie, and clocks share equal subtrees. A join reuses the other clock's
+//! subtrees where it can, so the entries of long-finished sessions soon become shared by all
+//! clocks. The cost of a join or comparison therefore depends on the number of entries that differ,
+//! not on the total. Tree clocks have the same goal but do not use sharing (Mathur et al., *A tree
+//! clock data structure for causal orderings in concurrent executions*, ASPLOS 2022).
 
 use std::rc::Rc;
 
-/// Number of parts or numbers in a node.
+/// Number of children of a branch, or of counters in a leaf.
 const WIDTH: usize = 1 << BITS;
 const BITS: u32 = 4;
 
 /// A vector clock.
 #[derive(Debug, Clone)]
-pub(in crate::levels) struct Clock {
+pub(in crate::levels) struct VectorClock {
     root: Tree,
-    /// Number of levels of parts.
+    /// Number of branch levels above the leaves.
     height: u32,
 }
 
-/// `None` if all its numbers are 0.
+/// A subtree, or `None` if all its counters are 0.
 type Tree = Option<Rc<Node>>;
 
 #[derive(Debug, Clone)]
 enum Node {
-    Numbers([u32; WIDTH]),
-    Parts([Tree; WIDTH]),
+    Leaf([u32; WIDTH]),
+    Branch([Tree; WIDTH]),
 }
 
-/// Approximate memory of a node in bytes.
+/// Approximate heap size of a node in bytes, including the reference counts.
 pub(super) const NODE_BYTES: usize = size_of::<Node>() + 2 * size_of::<usize>();
 
-impl Clock {
-    /// The clock of zeros for this number of chains.
+impl VectorClock {
+    /// Creates an all-zero clock with room for `chains` counters.
     pub(super) fn new(chains: u32) -> Self {
         let bits = u32::BITS - chains.saturating_sub(1).leading_zeros();
         let height = bits.div_ceil(BITS).saturating_sub(1);
         Self { root: None, height }
     }
 
-    /// Number of known operations of a chain.
-    pub(in crate::levels) fn of(&self, chain: u32) -> u32 {
+    /// Returns the counter for `chain`, which is the number of its operations that the clock
+    /// includes.
+    pub(in crate::levels) fn get(&self, chain: u32) -> u32 {
         let (mut tree, mut height) = (&self.root, self.height);
         loop {
             match tree.as_deref() {
                 None => return 0,
-                Some(Node::Numbers(numbers)) => return numbers[place(chain, 0)],
-                Some(Node::Parts(parts)) => tree = &parts[place(chain, height)],
+                Some(Node::Leaf(counters)) => return counters[slot_index(chain, 0)],
+                Some(Node::Branch(children)) => tree = &children[slot_index(chain, height)],
             }
             height -= 1;
         }
     }
 
-    /// Sets the number of known operations of a chain.
-    pub(super) fn learn(&mut self, chain: u32, position: u32) {
+    /// Sets the counter for `chain`, copying any shared nodes on the path to it.
+    pub(super) fn set(&mut self, chain: u32, position: u32) {
         let (mut tree, mut height) = (&mut self.root, self.height);
         loop {
             let node = tree.get_or_insert_with(|| {
                 Rc::new(match height {
-                    0 => Node::Numbers([0; WIDTH]),
-                    _ => Node::Parts([const { None }; WIDTH]),
+                    0 => Node::Leaf([0; WIDTH]),
+                    _ => Node::Branch([const { None }; WIDTH]),
                 })
             });
             match Rc::make_mut(node) {
-                Node::Numbers(numbers) => {
-                    numbers[place(chain, 0)] = position;
+                Node::Leaf(counters) => {
+                    counters[slot_index(chain, 0)] = position;
                     return;
                 }
-                Node::Parts(parts) => tree = &mut parts[place(chain, height)],
+                Node::Branch(children) => tree = &mut children[slot_index(chain, height)],
             }
             height -= 1;
         }
     }
 
-    /// Joins another clock into this one: the maximum by chain. Counts the visited nodes.
-    pub(super) fn join(&mut self, other: &Self, looked_at: &mut u64) {
-        if let Some(root) = joined(&self.root, &other.root, looked_at) {
+    /// Sets each counter to its maximum in the two clocks. Adds the number of visited nodes to
+    /// `visited`.
+    pub(super) fn join(&mut self, other: &Self, visited: &mut u64) {
+        if let Some(root) = join_trees(&self.root, &other.root, visited) {
             self.root = root;
         }
     }
 
-    /// Of an ascending list of chains, finds those with a greater number here than there. Appends
-    /// their places in the list, the number there, and the number here.
-    pub(super) fn beyond(&self, there: &Self, chains: &[u32], found: &mut Vec<(u32, u32, u32)>) {
-        let all = Listed {
+    /// Finds the chains for which this clock is ahead of `other`. `chains` must be sorted. Appends
+    /// `(index in chains, counter in other, counter in self)` to `out` for each.
+    pub(super) fn diff(&self, other: &Self, chains: &[u32], out: &mut Vec<(u32, u32, u32)>) {
+        let all = ChainSlice {
             chains,
-            first: 0,
-            begin: 0,
+            offset: 0,
+            min_chain: 0,
         };
-        beyond(&self.root, &there.root, self.height, all, found);
+        diff_trees(&self.root, &other.root, self.height, all, out);
     }
 }
 
-/// The place of a chain in a node of this height.
-fn place(chain: u32, height: u32) -> usize {
+/// Returns the slot for `chain` in a node at `height`.
+fn slot_index(chain: u32, height: u32) -> usize {
     (chain >> (height * BITS)) as usize % WIDTH
 }
 
-/// The join of two trees; `None` if it equals `here`. If it equals `there`, it is that tree, so
-/// that both share it from then on.
-fn joined(here: &Tree, there: &Tree, looked_at: &mut u64) -> Option<Tree> {
-    let other = there.as_ref()?;
-    let Some(own) = here else {
-        return Some(there.clone());
+/// Returns the join of two trees, or `None` if `left` needs no change. A join that equals `right`
+/// reuses that tree, so that both clocks share it.
+fn join_trees(left: &Tree, right: &Tree, visited: &mut u64) -> Option<Tree> {
+    let other = right.as_ref()?;
+    let Some(own) = left else {
+        return Some(right.clone());
     };
     if Rc::ptr_eq(own, other) {
         return None;
     }
-    *looked_at += 1;
+    *visited += 1;
     match (&**own, &**other) {
-        (Node::Numbers(own), Node::Numbers(other)) => {
-            let mut all = *own;
-            let pairs = all.iter_mut().zip(other);
+        (Node::Leaf(own), Node::Leaf(other)) => {
+            let mut merged = *own;
+            let pairs = merged.iter_mut().zip(other);
             pairs.for_each(|(own, other)| *own = (*own).max(*other));
-            if all == *other {
-                Some(there.clone())
+            if merged == *other {
+                Some(right.clone())
             } else {
-                (all != *own).then(|| Some(Rc::new(Node::Numbers(all))))
+                (merged != *own).then(|| Some(Rc::new(Node::Leaf(merged))))
             }
         }
-        (Node::Parts(own), Node::Parts(other)) => {
-            let mut all = None;
+        (Node::Branch(own), Node::Branch(other)) => {
+            let mut merged = None;
             for (at, (part, other)) in own.iter().zip(other).enumerate() {
-                if let Some(part) = joined(part, other, looked_at) {
-                    all.get_or_insert_with(|| own.clone())[at] = part;
+                if let Some(part) = join_trees(part, other, visited) {
+                    merged.get_or_insert_with(|| own.clone())[at] = part;
                 }
             }
-            let is_same = |(one, other)| is_same(one, other);
-            if all.as_ref().unwrap_or(own).iter().zip(other).all(is_same) {
-                return Some(there.clone());
+            let is_same = |(one, other)| ptr_eq(one, other);
+            if merged
+                .as_ref()
+                .unwrap_or(own)
+                .iter()
+                .zip(other)
+                .all(is_same)
+            {
+                return Some(right.clone());
             }
-            all.map(|parts| Some(Rc::new(Node::Parts(parts))))
+            merged.map(|parts| Some(Rc::new(Node::Branch(parts))))
         }
-        // Both have the same height.
+        // Unreachable, because both trees have the same height.
         _ => None,
     }
 }
 
-fn is_same(one: &Tree, other: &Tree) -> bool {
+fn ptr_eq(one: &Tree, other: &Tree) -> bool {
     match (one, other) {
         (Some(one), Some(other)) => Rc::ptr_eq(one, other),
         (None, None) => true,
@@ -146,60 +154,60 @@ fn is_same(one: &Tree, other: &Tree) -> bool {
     }
 }
 
-/// Chains below one node.
+/// The part of a sorted list of chains that falls within one subtree.
 #[derive(Clone, Copy)]
-struct Listed<'a> {
+struct ChainSlice<'a> {
     chains: &'a [u32],
-    /// The place of the first of them in the whole list.
-    first: u32,
-    /// The first chain that could be below that node.
-    begin: u32,
+    /// The index of `chains[0]` in the full list.
+    offset: u32,
+    /// The lowest chain that the subtree covers.
+    min_chain: u32,
 }
 
-impl Listed<'_> {
-    /// Those below a part of a node of this height.
-    fn below(self, part: usize, height: u32) -> Self {
-        let begin = self.begin + ((part as u32) << (height * BITS));
-        let last = begin + ((1 << (height * BITS)) - 1);
-        let from = self.chains.partition_point(|chain| *chain < begin);
+impl ChainSlice<'_> {
+    /// Narrows the slice to one child of a node at `height`.
+    fn for_child(self, child: usize, height: u32) -> Self {
+        let min_chain = self.min_chain + ((child as u32) << (height * BITS));
+        let last = min_chain + ((1 << (height * BITS)) - 1);
+        let from = self.chains.partition_point(|chain| *chain < min_chain);
         let count = self.chains[from..].partition_point(|chain| *chain <= last);
         Self {
             chains: &self.chains[from..from + count],
-            first: self.first + from as u32,
-            begin,
+            offset: self.offset + from as u32,
+            min_chain,
         }
     }
 }
 
-fn beyond(
-    here: &Tree,
-    there: &Tree,
+fn diff_trees(
+    left: &Tree,
+    right: &Tree,
     height: u32,
-    listed: Listed<'_>,
-    found: &mut Vec<(u32, u32, u32)>,
+    slice: ChainSlice<'_>,
+    out: &mut Vec<(u32, u32, u32)>,
 ) {
-    match (here.as_deref(), there.as_deref()) {
-        (Some(Node::Numbers(numbers)), there) => {
-            let known = match there {
-                Some(Node::Numbers(known)) => known,
+    match (left.as_deref(), right.as_deref()) {
+        (Some(Node::Leaf(counters)), right) => {
+            let known = match right {
+                Some(Node::Leaf(known)) => known,
                 _ => &[0; WIDTH],
             };
-            for (at, chain) in (listed.first..).zip(listed.chains) {
-                let place = place(*chain, 0);
-                if known[place] < numbers[place] {
-                    found.push((at, known[place], numbers[place]));
+            for (at, chain) in (slice.offset..).zip(slice.chains) {
+                let slot = slot_index(*chain, 0);
+                if known[slot] < counters[slot] {
+                    out.push((at, known[slot], counters[slot]));
                 }
             }
         }
-        (Some(Node::Parts(parts)), there) => {
-            let known = match there {
-                Some(Node::Parts(known)) => known,
+        (Some(Node::Branch(children)), right) => {
+            let known = match right {
+                Some(Node::Branch(known)) => known,
                 _ => &[const { None }; WIDTH],
             };
-            for (part, (here, there)) in parts.iter().zip(known).enumerate() {
-                if !is_same(here, there) {
-                    let below = listed.below(part, height);
-                    beyond(here, there, height - 1, below, found);
+            for (child, (left, right)) in children.iter().zip(known).enumerate() {
+                if !ptr_eq(left, right) {
+                    let child_slice = slice.for_child(child, height);
+                    diff_trees(left, right, height - 1, child_slice, out);
                 }
             }
         }
@@ -215,10 +223,10 @@ mod tests {
     use crate::oracle::for_each_case;
 
     #[test]
-    fn clocks_know_what_lists_know() {
+    fn matches_dense_vector_clock() {
         for_each_case(|seed, random| {
             let chains = [1, 16, 17, 256, 257, 5_000][random.random_range(0..6)];
-            let mut clocks = vec![(Clock::new(chains), vec![0; chains as usize]); 4];
+            let mut clocks = vec![(VectorClock::new(chains), vec![0; chains as usize]); 4];
             for _ in 0..30 {
                 let (one, other) = (random.random_range(0..4), random.random_range(0..4));
                 let chain = random.random_range(0..chains);
@@ -232,20 +240,20 @@ mod tests {
                 } else {
                     let (clock, list) = &mut clocks[one];
                     list[chain as usize] += 1;
-                    clock.learn(chain, list[chain as usize]);
+                    clock.set(chain, list[chain as usize]);
                 }
             }
             let ([(here, known_here), (there, known_there), ..], all) =
                 (&clocks[..], (0..chains).collect::<Vec<u32>>())
             else {
-                panic!("there are four");
+                panic!("the test creates four clocks");
             };
             assert!(
                 all.iter()
-                    .all(|chain| here.of(*chain) == known_here[*chain as usize])
+                    .all(|chain| here.get(*chain) == known_here[*chain as usize])
             );
             let mut found = Vec::new();
-            here.beyond(there, &all, &mut found);
+            here.diff(there, &all, &mut found);
             let pairs = all.iter().map(|at| {
                 let chain = *at as usize;
                 (*at, known_there[chain], known_here[chain])

@@ -1,172 +1,201 @@
-//! Causal consistency and causal convergence.
+//! Checks causal consistency and causal convergence.
 //!
-//! The causes of an operation are its predecessors in session order, the write that it reads from,
-//! and their causes (happens-before). By Bouajjani, Enea, Guerraoui and Hamza (*On verifying causal
-//! consistency*, POPL 2017, section 5) a history with unique values is
+//! The causal past of an operation is the set of operations that happen before it. Happens-before
+//! is the transitive closure of session order and reads-from. The checks follow Bouajjani, Enea,
+//! Guerraoui and Hamza (*On verifying causal consistency*, POPL 2017, section 5). For a history
+//! with unique values:
 //!
-//! * causal, unless causes have a cycle, a read found the initial value though a write of its key
-//!   is among its causes, or it found a write that is a cause of another such write;
-//! * convergent, unless causes and this order have a cycle: of two writes of a key, one a cause of
-//!   a read of the other, the cause is older.
+//! - Causal consistency is violated if happens-before has a cycle, or if a read is stale. A read is
+//!   stale if its causal past contains a write to the same key, and the read returns the initial
+//!   value or a write that happens before that write.
+//! - Causal convergence is also violated if happens-before and the conflict order together have a
+//!   cycle. The conflict order puts write v before write w of the same key if v happens before a
+//!   read of w.
 //!
-//! Causes are vector clocks that share equal parts, made in one walk and dropped after their last
-//! reader. Of the writes of a session to a key only the last that is a cause has to be compared,
-//! and only if it is no cause of what was read (as in AWDIT: Møldrup and Pavlogiannis, *AWDIT: An
-//! optimal weak database isolation tester*, PLDI 2025). Takes `O(nk)` time for n operations of k
-//! concurrent sessions, and a logarithm where such writes are looked up; sessions that have ended
-//! cost nothing. `O(n)` memory, the clocks of values that are still to be read, and edges where
-//! writes are concurrent.
+//! Causal pasts are vector clocks with structural sharing. They are computed in one topological
+//! traversal and dropped after their last use. For each session and key, only the last write in the
+//! causal past needs to be compared, and only if it does not happen before the write that was read
+//! (Møldrup and Pavlogiannis, *AWDIT: An optimal weak database isolation tester*, PLDI 2025).
+//!
+//! The check takes `O(nk)` time for n operations and k concurrent sessions, with a logarithmic
+//! factor for looking up those writes. Finished sessions add no cost. It uses `O(n)` memory, plus
+//! the clocks of writes with unvisited readers and the edges between concurrent writes.
 
 mod clock;
 mod versions;
 mod walk;
 
-pub(super) use versions::Versions;
+pub(super) use versions::VersionIndex;
 pub(super) use walk::walk;
 
 use super::dependency_graph::{DependencyGraph, INITIAL};
-use super::order::{Forced, Order, Why};
-use super::witness::{LevelAnomaly, Step, reads_from};
+use super::order::{DerivedEdge, EdgeReason, PartialOrder};
+use super::witness::{LevelAnomaly, Step, reads_from_step};
 use crate::budget::{Budget, Exhausted};
 use walk::Visit;
 
 /// Result of the causal checks.
 #[derive(Debug, Default)]
-pub(super) struct Causes {
-    /// Why it is not causal.
-    pub causal: Option<(LevelAnomaly, Vec<Step>)>,
-    /// Why it does not converge.
-    pub convergent: Option<(LevelAnomaly, Vec<Step>)>,
-    /// By node: reads that contradict their causes; all, if causes have a cycle.
+pub(super) struct CausalAnalysis {
+    /// A violation of causal consistency, if any.
+    pub causal_violation: Option<(LevelAnomaly, Vec<Step>)>,
+    /// A violation of causal convergence, if any.
+    pub convergence_violation: Option<(LevelAnomaly, Vec<Step>)>,
+    /// For each node, whether it is a read that contradicts its causal past. All entries are `true`
+    /// if happens-before has a cycle. May be empty if there is no violation.
     pub suspects: Vec<bool>,
-    /// Reads with writes of the same key among their causes that are no causes of what they found.
+    /// For each node, whether it is a read whose causal past has a write to the same key that does
+    /// not happen before the write it read.
     pub contested: Vec<bool>,
-    /// Write dependencies that reads imply.
-    pub forced: Vec<Forced>,
+    /// The write-write dependencies that the reads imply.
+    pub derived_edges: Vec<DerivedEdge>,
 }
 
-/// Checks all reads.
-pub(super) fn judge(graph: &DependencyGraph, budget: &Budget<'_>) -> Result<Causes, Exhausted> {
-    let mut versions = Versions::new(graph);
-    let mut causes = Causes {
+/// Checks every read for causal consistency and causal convergence.
+///
+/// # Errors
+///
+/// Fails if the budget is exhausted.
+pub(super) fn check(
+    graph: &DependencyGraph,
+    budget: &Budget<'_>,
+) -> Result<CausalAnalysis, Exhausted> {
+    let mut versions = VersionIndex::new(graph);
+    let mut analysis = CausalAnalysis {
         contested: vec![false; graph.nodes.len()],
-        ..Causes::default()
+        ..CausalAnalysis::default()
     };
-    let (mut lost, mut newer) = (Vec::new(), Vec::new());
-    let plain = Order::new(graph, None, Vec::new(), budget);
-    let is_complete = walk(graph, &plain, budget, |visit| {
+    let (mut stale, mut newer) = (Vec::new(), Vec::new());
+    let happens_before = PartialOrder::new(graph, None, Vec::new(), budget);
+    let is_complete = walk(graph, &happens_before, budget, |visit| {
         let node = graph.node(visit.node);
-        if !node.reads() {
+        if !node.is_read() {
             return;
         }
-        versions.newest(graph, visit, &mut newer);
-        causes.contested[visit.node as usize] = !newer.is_empty();
+        versions.collect_newest(graph, visit, &mut newer);
+        analysis.contested[visit.node as usize] = !newer.is_empty();
         for write in newer.drain(..) {
-            if node.from == INITIAL {
-                lost.push((visit.node, write));
+            if node.source == INITIAL {
+                stale.push((visit.node, write));
             } else {
-                causes.forced.push(Forced {
-                    to: node.from,
+                analysis.derived_edges.push(DerivedEdge {
+                    to: node.source,
                     from: write,
-                    age: 1,
-                    why: Why::WriteDependency(visit.node),
+                    round: 1,
+                    reason: EdgeReason::WriteDependency(visit.node),
                 });
             }
         }
     })?;
     if !is_complete {
-        let flaw = plain.cycle().map(|steps| (LevelAnomaly::Cycle, steps));
-        causes.suspects = vec![true; graph.nodes.len()];
-        (causes.causal, causes.convergent) = (flaw.clone(), flaw);
-        return Ok(causes);
+        let violation = happens_before
+            .find_cycle()
+            .map(|steps| (LevelAnomaly::Cycle, steps));
+        analysis.suspects = vec![true; graph.nodes.len()];
+        (analysis.causal_violation, analysis.convergence_violation) =
+            (violation.clone(), violation);
+        return Ok(analysis);
     }
-    let all = std::mem::take(&mut causes.forced);
-    let steps = COST * (graph.nodes.len() + all.len()) as u64;
-    if let Some(lacking) = budget.exhausted(steps, 4 * all.len() * size_of::<Forced>()) {
-        return Err(lacking);
+    let edges = std::mem::take(&mut analysis.derived_edges);
+    let steps = CYCLE_SEARCH_COST * (graph.nodes.len() + edges.len()) as u64;
+    if let Some(exhausted) = budget.spend(steps, 4 * edges.len() * size_of::<DerivedEdge>()) {
+        return Err(exhausted);
     }
-    let order = Order::new(graph, None, all.clone(), budget);
-    let is_on_cycle = order.cycles();
-    if !lost.is_empty() || is_on_cycle.contains(&true) {
-        let is_inner = |edge: &Forced| {
+    let order = PartialOrder::new(graph, None, edges.clone(), budget);
+    let is_on_cycle = order.cycle_membership();
+    if !stale.is_empty() || is_on_cycle.contains(&true) {
+        let is_inner = |edge: &DerivedEdge| {
             let ends = [edge.from, edge.to];
             ends.iter().all(|node| is_on_cycle[*node as usize])
         };
-        let inner = all.into_iter().filter(is_inner).collect();
-        lost.extend(stale_reads(graph, &plain, inner, budget)?);
-        causes.contradicted(graph, &plain, &lost);
-        let cycle = || order.cycle().map(|steps| (LevelAnomaly::Cycle, steps));
-        causes.convergent = causes.causal.clone().or_else(cycle);
+        let inner = edges.into_iter().filter(is_inner).collect();
+        stale.extend(find_stale_reads(graph, &happens_before, inner, budget)?);
+        analysis.record_stale_reads(graph, &happens_before, &stale);
+        let cycle = || order.find_cycle().map(|steps| (LevelAnomaly::Cycle, steps));
+        analysis.convergence_violation = analysis.causal_violation.clone().or_else(cycle);
     }
-    causes.forced = order.into_forced();
-    Ok(causes)
+    analysis.derived_edges = order.into_derived_edges();
+    Ok(analysis)
 }
 
-impl Causes {
-    /// Records reads that contradict their causes, each with the write that it should have found.
-    fn contradicted(&mut self, graph: &DependencyGraph, plain: &Order<'_>, stale: &[(u32, u32)]) {
+impl CausalAnalysis {
+    /// Records causal violations. Each pair in `stale` is a read and the newer write that it
+    /// missed.
+    fn record_stale_reads(
+        &mut self,
+        graph: &DependencyGraph,
+        happens_before: &PartialOrder<'_>,
+        stale: &[(u32, u32)],
+    ) {
         self.suspects = vec![false; graph.nodes.len()];
         for (read, _) in stale {
             self.suspects[*read as usize] = true;
         }
-        // Of the first few, the one with the shortest explanation.
-        let explanations = stale.iter().take(TRIES);
-        let explanations =
-            explanations.map(|(read, write)| contradiction(graph, plain, *read, *write));
+        // Explain the first few stale reads and keep the shortest explanation.
+        let explanations = stale.iter().take(MAX_CANDIDATES);
+        let explanations = explanations
+            .map(|(read, write)| explain_stale_read(graph, happens_before, *read, *write));
         let shortest = explanations.min_by_key(Vec::len);
-        self.causal = shortest.map(|steps| (LevelAnomaly::StaleRead, steps));
+        self.causal_violation = shortest.map(|steps| (LevelAnomaly::StaleRead, steps));
     }
 }
 
-/// Budget steps per operation or edge, to search for a cycle.
-const COST: u64 = 16;
+/// Budget steps charged per node or edge in the cycle search.
+const CYCLE_SEARCH_COST: u64 = 16;
 
-/// Maximum number of contradictions that are explained, to find a short one.
-const TRIES: usize = 16;
+/// Maximum number of stale reads to explain when looking for the shortest explanation.
+const MAX_CANDIDATES: usize = 16;
 
-/// Reads of writes that were overwritten by a cause, with that cause: of the write dependencies
-/// `edges`, those that contradict causes.
-fn stale_reads(
+/// Finds the write-write dependencies in `edges` that contradict happens-before. Returns each as a
+/// pair of the stale read and the newer write that it missed.
+fn find_stale_reads(
     graph: &DependencyGraph,
-    plain: &Order<'_>,
-    mut edges: Vec<Forced>,
+    happens_before: &PartialOrder<'_>,
+    mut edges: Vec<DerivedEdge>,
     budget: &Budget<'_>,
 ) -> Result<Vec<(u32, u32)>, Exhausted> {
     let mut stale = Vec::new();
     edges.sort_unstable_by_key(|edge| edge.from);
     let visit = |visit: &Visit<'_>| {
-        let begin = edges.partition_point(|edge| edge.from < visit.node);
-        let of_node = edges[begin..].iter();
-        for edge in of_node.take_while(|edge| edge.from == visit.node) {
-            let (chain, position) = graph.place(edge.to);
-            if let Why::WriteDependency(read) = edge.why
-                && visit.past.of(chain) >= position
+        let start = edges.partition_point(|edge| edge.from < visit.node);
+        let remaining = edges[start..].iter();
+        for edge in remaining.take_while(|edge| edge.from == visit.node) {
+            let (chain, position) = graph.chain_position(edge.to);
+            if let EdgeReason::WriteDependency(read) = edge.reason
+                && visit.past.get(chain) >= position
             {
                 stale.push((read, edge.from));
             }
         }
     };
     if !edges.is_empty() {
-        walk(graph, plain, budget, visit)?;
+        walk(graph, happens_before, budget, visit)?;
     }
     stale.sort_unstable();
     Ok(stale)
 }
 
-/// The steps of a stale read: it should have found `write`.
-fn contradiction(graph: &DependencyGraph, plain: &Order<'_>, read: u32, write: u32) -> Vec<Step> {
+/// Returns the steps that show that `read` should have observed `write`.
+fn explain_stale_read(
+    graph: &DependencyGraph,
+    happens_before: &PartialOrder<'_>,
+    read: u32,
+    write: u32,
+) -> Vec<Step> {
     let node = graph.node(read);
     let mut steps = Vec::new();
     let mut explain = |from, to| {
-        let path = plain.path(from, to, 1).unwrap_or_default();
-        steps.extend(plain.explain(&path));
+        let path = happens_before
+            .shortest_path(from, to, 1)
+            .unwrap_or_default();
+        steps.extend(happens_before.explain(&path));
     };
-    if node.from != INITIAL {
-        explain(node.from, write);
+    if node.source != INITIAL {
+        explain(node.source, write);
     }
     explain(write, read);
-    steps.extend(reads_from(graph, read));
-    steps.push(Step::Stale {
+    steps.extend(reads_from_step(graph, read));
+    steps.push(Step::StaleRead {
         read: node.op,
         newer: graph.node(write).op,
     });

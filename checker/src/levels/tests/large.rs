@@ -1,30 +1,32 @@
-//! Long and hard histories: no stack overflows, a planted violation is found, and all checks end.
+//! Tests on long and hard histories: the checks terminate, do not overflow the stack, and find an
+//! injected violation.
 
-use super::super::{Access, Level, SessionOp, judge};
+use super::super::{Access, Level, SessionOp, check_all};
 use super::histories::Op;
-use super::{holds, report};
+use super::{check_history, holds};
 use crate::budget::Budget;
-use crate::oracle::{Random, one_in};
-use crate::timed::{NEVER, Timed};
+use crate::oracle::{SeededRng, one_in};
+use crate::timed::{NEVER, TimedOp};
 use rand::{RngExt, SeedableRng};
 
-/// Sessions that take turns at one store, with up to 250 values per key.
-fn turns(count: u32) -> Vec<Op> {
-    let mut random = Random::seed_from_u64(1);
-    let (mut holds, mut written) = ([0u8; 4], [0u8; 4]);
+/// Generates a linearizable history in which seven sessions take turns on four keys. Each key gets
+/// up to 250 values.
+fn round_robin_history(count: u32) -> Vec<Op> {
+    let mut random = SeededRng::seed_from_u64(1);
+    let (mut current, mut written) = ([0u8; 4], [0u8; 4]);
     let ops = (0..count).map(|at| {
         let key = random.random_range(0..4usize);
         let op = if written[key] < 250 && one_in(&mut random, count / 1000 + 2) {
             written[key] += 1;
-            holds[key] = written[key];
+            current[key] = written[key];
             Access::Write(written[key])
         } else {
-            Access::Read(holds[key])
+            Access::Read(current[key])
         };
         SessionOp {
             session: at % 7,
             key: key as u32,
-            timed: Timed {
+            timed: TimedOp {
                 call: 2 * at,
                 ret: 2 * at + 1,
                 op,
@@ -35,11 +37,11 @@ fn turns(count: u32) -> Vec<Op> {
 }
 
 #[test]
-fn long_histories_hold() {
-    let mut ops = turns(50_000);
-    let report_of = |ops: &[Op]| report(ops);
+fn long_valid_histories_pass() {
+    let mut ops = round_robin_history(50_000);
+    let report_of = |ops: &[Op]| check_history(ops);
     assert_eq!(report_of(&ops).strongest(), [Level::Linearizable]);
-    // The same with late returns: all operations overlap, so only session order counts.
+    // Delay the completions so that all operations overlap and only session order constrains them.
     for op in &mut ops {
         op.timed.ret += 1_000_000;
     }
@@ -48,15 +50,15 @@ fn long_histories_hold() {
 }
 
 #[test]
-fn a_planted_old_value_is_found_everywhere() {
-    let mut ops = turns(20_000);
+fn injected_stale_read_violates_sequential_causal_and_pram() {
+    let mut ops = round_robin_history(20_000);
     let at = ops.len() - 10;
     let (key, session) = (ops[at].key, ops[at].session);
     ops[at].timed.op = Access::Read(1);
     ops[at - 7].key = key;
     assert_eq!(ops[at - 7].session, session);
     ops[at - 7].timed.op = Access::Read(0);
-    let report = report(&ops);
+    let report = check_history(&ops);
     for level in [
         Level::Sequential,
         Level::Causal,
@@ -64,16 +66,17 @@ fn a_planted_old_value_is_found_everywhere() {
         Level::Pram,
     ] {
         assert_eq!(holds(&report, level), Some(false), "{level:?}");
-        let super::Standing::Broken(witness) = report.standing(level) else {
-            panic!("it is broken");
+        let super::LevelStatus::Violated(witness) = report.status(level) else {
+            panic!("the level should be violated");
         };
         assert!(witness.ops.len() <= 8, "{witness:#?}");
     }
 }
 
-/// Operations of 25 processes that time out at times, on five keys: `24r4=3@0-27` is a read of key
-/// 4 by session 24 that found 3, from the first event to the 28th. The last but two is stale.
-const MANY_AT_ONCE: &str = "\
+/// A highly concurrent history on five keys, with 25 clients and some timeouts. The third operation
+/// from the end is a stale read. `24r4=3@0-27` means that session 24 read key 4 and got 3, with the
+/// invocation at position 0 and the completion at position 27.
+const HIGH_CONCURRENCY_HISTORY: &str = "\
     24r4=3@0-27 16w4=1@1-13 3r4=1@2-14 12w0=2@3-17 11r0=13@4-63 13w4=3@5-36 4r4=3@6-21 \
     17w1=4@7-148 15w3=5@8-112 5r4=3@9-47 0w3=6@10-55 21r3=0@11-37 19r4=3@12-20 3w4=7@15-33 \
     22r4=11@16-39 9r0=9@18-54 14w1=8@19-45 16r4=11@22-56 23r3=0@23-28 7w0=9@24-38 8w3=10@25-110 \
@@ -88,21 +91,21 @@ const MANY_AT_ONCE: &str = "\
     7w0=43@126-141 11w2=44@129-145 23r0=46@131-152 0w2=45@132-135 12w0=46@133-146 4r0=20@134-139 \
     0w0=47@154-155 0w0=48@156-157 49r0=47@158-159 6w2=49@160-162 9r3=39@161-163";
 
-fn written(text: &str) -> Vec<Op> {
+fn parse_history(text: &str) -> Vec<Op> {
     let op = |word: &str| {
-        let (did, times) = word.split_once('@')?;
-        let (place, value) = did.split_once('=')?;
-        let (session, key) = place.split_once(['r', 'w'])?;
+        let (access, times) = word.split_once('@')?;
+        let (target, value) = access.split_once('=')?;
+        let (session, key) = target.split_once(['r', 'w'])?;
         let (call, ret) = times.split_once('-')?;
         let value = value.parse().ok()?;
-        let op = match place.contains('w') {
+        let op = match target.contains('w') {
             true => Access::Write(value),
             false => Access::Read(value),
         };
         Some(SessionOp {
             session: session.parse().ok()?,
             key: key.parse().ok()?,
-            timed: Timed {
+            timed: TimedOp {
                 call: call.parse().ok()?,
                 ret: ret.parse().unwrap_or(NEVER),
                 op,
@@ -110,16 +113,17 @@ fn written(text: &str) -> Vec<Op> {
         })
     };
     let ops = text.split(' ').map(op);
-    ops.collect::<Option<_>>().expect("operations")
+    ops.collect::<Option<_>>()
+        .expect("the test history is well-formed")
 }
 
 #[test]
-fn many_operations_at_once_are_decided_soon() {
-    let ops = written(MANY_AT_ONCE);
-    let judge = |budget: &Budget<'_>| judge(0, &ops, budget);
-    let report = Budget::AMPLE
-        .share(1_000_000, judge)
-        .expect("different values");
+fn high_concurrency_history_is_decided_within_budget() {
+    let ops = parse_history(HIGH_CONCURRENCY_HISTORY);
+    let run_check = |budget: &Budget<'_>| check_all(0, &ops, budget);
+    let report = Budget::DEFAULT
+        .with_step_limit(1_000_000, run_check)
+        .expect("written values are unique");
     assert_eq!(holds(&report, Level::Linearizable), Some(false));
     assert_eq!(report.strongest(), [Level::Sequential]);
 }

@@ -1,15 +1,17 @@
-//! Examples from the literature, with their levels.
+//! Example histories from the literature, and the consistency levels that they satisfy.
 
 use super::super::{Access, Level};
-use super::definitions::Plain;
+use super::definitions::BruteForceOracle;
 use super::histories::Op;
-use super::{holds, report};
-use crate::timed::{NEVER, Timed};
+use super::{check_history, holds};
+use crate::timed::{NEVER, TimedOp};
 
-/// Sessions by lines, operations as in `w x 1`, `r x 1` and `u x 1>2`, and `o x 1` for an
-/// indeterminate write. If `is_timeless`, sessions run one after another. Otherwise they run column
-/// by column, and the operations of a column overlap.
-fn history(lines: &[&str], is_timeless: bool) -> Vec<Op> {
+/// Parses a history with one session per line. Operations are `w x 1` (write), `r x 1` (read),
+/// `u x 1>2` (update) and `o x 1` (indeterminate write).
+///
+/// If `is_serial` is set, the sessions run one after another. Otherwise they run column by column,
+/// and the operations in a column overlap.
+fn parse_history(lines: &[&str], is_serial: bool) -> Vec<Op> {
     let mut ops = Vec::new();
     for (session, line) in (0..).zip(lines) {
         for (column, text) in (0..).zip(line.split(',')) {
@@ -18,27 +20,27 @@ fn history(lines: &[&str], is_timeless: bool) -> Vec<Op> {
                 continue;
             };
             let number = |text: &str| text.parse().expect("a number");
-            // Timeless sessions run one after another: their real-time order does not count.
-            let place = if is_timeless {
+            // Serial sessions are for tests in which real-time order is irrelevant.
+            let slot = if is_serial {
                 session * 100 + column
             } else {
                 column * 10
             };
-            let call = place * 4 + session;
+            let call = slot * 4 + session;
             let ret = match f {
                 "o" => NEVER,
-                _ if is_timeless => call + 1,
+                _ if is_serial => call + 1,
                 _ => call + 30,
             };
             ops.push(Op {
                 session,
                 key: u32::from(key == "y") + 2 * u32::from(key == "z"),
-                timed: Timed {
+                timed: TimedOp {
                     call,
                     ret,
                     op: match value.split_once('>') {
                         Some((found, written)) => Access::Update {
-                            found: number(found),
+                            read: number(found),
                             written: number(written),
                         },
                         None if matches!(f, "w" | "o") => Access::Write(number(value)),
@@ -51,16 +53,16 @@ fn history(lines: &[&str], is_timeless: bool) -> Vec<Op> {
     ops
 }
 
-fn check(lines: &[&str], hold: &[Level], break_: &[Level]) {
-    let report = report(&history(lines, true));
-    for level in hold {
+fn assert_levels(lines: &[&str], satisfied: &[Level], violated: &[Level]) {
+    let report = check_history(&parse_history(lines, true));
+    for level in satisfied {
         assert_eq!(
             holds(&report, *level),
             Some(true),
             "{level:?} {lines:?} {report:#?}"
         );
     }
-    for level in break_ {
+    for level in violated {
         assert_eq!(holds(&report, *level), Some(false), "{level:?} {lines:?}");
     }
 }
@@ -70,15 +72,15 @@ use Level::{
     ReadYourWrites, Regular, Sequential, WritesFollowReads,
 };
 
-/// A stale read: there is a sequential order, but not one that keeps real time.
-pub(super) fn late_read() -> Vec<Op> {
-    history(&["w x 1", "r x 0"], true)
+/// Returns a history with a stale read. It is sequentially consistent but not linearizable.
+pub(super) fn stale_read_history() -> Vec<Op> {
+    parse_history(&["w x 1", "r x 0"], true)
 }
 
 #[test]
-fn of_causal_memory_that_does_not_converge() {
-    // Bouajjani and others, 2017, figure 3 (a).
-    check(
+fn causal_memory_without_convergence() {
+    // Bouajjani et al., 2017, figure 3 (a).
+    assert_levels(
         &["w x 1, r x 2", "w x 2, r x 1"],
         &[CausalMemory, Causal, Pram, MonotonicReads, ReadYourWrites],
         &[CausalConvergence, Sequential, Linearizable],
@@ -86,9 +88,9 @@ fn of_causal_memory_that_does_not_converge() {
 }
 
 #[test]
-fn of_convergence_that_no_memory_explains() {
-    // The same, figure 3 (b).
-    check(
+fn causal_convergence_without_causal_memory() {
+    // Bouajjani et al., 2017, figure 3 (b).
+    assert_levels(
         &["w z 1, w x 1, w y 1", "w x 2, r z 0, r y 1, r x 2"],
         &[CausalConvergence, Causal, WritesFollowReads],
         &[CausalMemory, Pram, Sequential],
@@ -96,9 +98,10 @@ fn of_convergence_that_no_memory_explains() {
 }
 
 #[test]
-fn of_causes_that_come_before_what_was_overwritten() {
-    // The last read shows that x was 1 before it was 2, so z was 1 by then; but 0 was read later.
-    check(
+fn causal_memory_orders_dependencies_of_overwritten_writes() {
+    // The last read shows that x was 1 before it was 2. So z was already 1 at the first read of x,
+    // but the next read of z returned 0.
+    assert_levels(
         &[
             "w z 1",
             "r z 1, w x 1, w y 1",
@@ -111,9 +114,9 @@ fn of_causes_that_come_before_what_was_overwritten() {
 }
 
 #[test]
-fn of_causal_consistency_alone() {
-    // The same, figure 3 (c): what is seen goes back and forth.
-    check(
+fn causal_without_convergence_or_causal_memory() {
+    // Bouajjani et al., 2017, figure 3 (c): a session alternates between two concurrent writes.
+    assert_levels(
         &["w x 1", "w x 2, r x 1, r x 2"],
         &[Causal, MonotonicWrites, WritesFollowReads, ReadYourWrites],
         &[CausalConvergence, CausalMemory, Pram],
@@ -121,21 +124,21 @@ fn of_causal_consistency_alone() {
 }
 
 #[test]
-fn of_sequential_stores() {
-    // Attiya and Welch, 1994: a sequential order, but not one that keeps real time.
-    check(
+fn sequential_consistency_litmus_tests() {
+    // Attiya and Welch, 1994: sequentially consistent, but not linearizable.
+    assert_levels(
         &["w x 1", "r x 0"],
         &[Sequential, CausalMemory, CausalConvergence],
         &[Linearizable],
     );
-    // Store buffering: no sequential order, but causes are kept.
-    check(
+    // Store buffering: causally consistent, but not sequentially consistent.
+    assert_levels(
         &["w x 1, r y 0", "w y 2, r x 0"],
         &[CausalMemory, CausalConvergence],
         &[Sequential, Regular],
     );
     // Independent reads of independent writes.
-    check(
+    assert_levels(
         &["w x 1", "w y 2", "r x 1, r y 0", "r y 2, r x 0"],
         &[CausalMemory, CausalConvergence],
         &[Sequential],
@@ -143,9 +146,9 @@ fn of_sequential_stores() {
 }
 
 #[test]
-fn of_answers_without_their_question() {
-    // Lloyd and others, 2011: a session that sees the answer has to see the question.
-    check(
+fn effect_seen_without_cause_violates_causal() {
+    // Lloyd et al., 2011: a session that sees a reply must also see the message that caused it.
+    assert_levels(
         &["w x 1", "r x 1, w y 2", "r y 2, r x 0"],
         &[Pram, MonotonicWrites, MonotonicReads, ReadYourWrites],
         &[Causal, WritesFollowReads, CausalMemory],
@@ -153,18 +156,18 @@ fn of_answers_without_their_question() {
 }
 
 #[test]
-fn of_each_guarantee() {
-    check(
+fn session_guarantees_are_independent() {
+    assert_levels(
         &["w x 1, r x 0"],
         &[MonotonicReads, MonotonicWrites],
         &[ReadYourWrites, Pram],
     );
-    check(
+    assert_levels(
         &["w x 1", "r x 1, r x 0"],
         &[ReadYourWrites, MonotonicWrites],
         &[MonotonicReads],
     );
-    check(
+    assert_levels(
         &["w x 1, w y 2", "r y 2, r x 0"],
         &[ReadYourWrites, MonotonicReads, WritesFollowReads],
         &[MonotonicWrites, Pram, Causal],
@@ -172,40 +175,40 @@ fn of_each_guarantee() {
 }
 
 #[test]
-fn of_a_regular_register_with_an_inversion() {
-    // Lamport, 1986: during a write, one read finds the new value and a later one the old.
-    let mut ops = history(&["w x 1", "r x 1", "r x 0"], false);
+fn regular_register_allows_new_old_inversion() {
+    // Lamport, 1986: during a write, one read returns the new value and a later read the old one.
+    let mut ops = parse_history(&["w x 1", "r x 1", "r x 0"], false);
     let spans = [(0, 100), (10, 20), (30, 40)];
     for (op, (call, ret)) in ops.iter_mut().zip(spans) {
         (op.timed.call, op.timed.ret) = (call, ret);
     }
-    let report = report(&ops);
+    let report = check_history(&ops);
     assert_eq!(holds(&report, Regular), Some(true));
     assert_eq!(holds(&report, Linearizable), Some(false));
     assert_eq!(holds(&report, Sequential), Some(true));
 }
 
 #[test]
-fn of_writes_taken_back() {
-    let mut ops = history(&["w x 1", "r x 1"], false);
+fn aborted_read_violates_all_levels() {
+    let mut ops = parse_history(&["w x 1", "r x 1"], false);
     ops[0].timed.op = Access::Aborted(1);
-    let report = report(&ops);
+    let report = check_history(&ops);
     for level in Level::ALL {
         assert_eq!(holds(&report, level), Some(false), "{level:?}");
     }
-    let super::Standing::Broken(witness) = report.standing(Level::Causal) else {
-        panic!("it is broken");
+    let super::LevelStatus::Violated(witness) = report.status(Level::Causal) else {
+        panic!("the level should be violated");
     };
-    assert_eq!(witness.flaw, super::LevelAnomaly::AbortedRead);
+    assert_eq!(witness.anomaly, super::LevelAnomaly::AbortedRead);
     assert_eq!(witness.ops, [1, 0]);
 }
 
 #[test]
-fn a_witness_reads_as_sentences() {
-    let ops = history(&["w x 1", "r x 1, w y 2", "r y 2, r x 0"], true);
-    let report = report(&ops);
-    let super::Standing::Broken(witness) = report.standing(WritesFollowReads) else {
-        panic!("it is broken");
+fn witness_steps_are_described() {
+    let ops = parse_history(&["w x 1", "r x 1, w y 2", "r y 2, r x 0"], true);
+    let report = check_history(&ops);
+    let super::LevelStatus::Violated(witness) = report.status(WritesFollowReads) else {
+        panic!("the level should be violated");
     };
     let name = |op: u32| {
         let op = &ops[op as usize];
@@ -217,7 +220,7 @@ fn a_witness_reads_as_sentences() {
     };
     let describe = |op: u32| format!("{} ran", name(op));
     let steps = witness.steps.iter();
-    let sentences: Vec<String> = steps.map(|step| step.sentence(name, describe)).collect();
+    let descriptions: Vec<String> = steps.map(|step| step.message(name, describe)).collect();
     let expected = [
         "w0(x) ran, and r1(x, 1) observed that write.",
         "r1(x, 1) ran, and then w1(y) ran in the same session.",
@@ -226,76 +229,85 @@ fn a_witness_reads_as_sentences() {
         "r2(x, 0) observed the initial value.",
         "r2(x, 0) ran, although it comes after a newer write (w0(x) ran).",
     ];
-    assert_eq!(sentences, expected);
+    assert_eq!(descriptions, expected);
 }
 
-/// Two writes of x whose order follows only from anti-dependencies of reads of y and z.
-fn two_steps(last: &[&str]) -> Vec<Op> {
+/// Returns `writers` followed by two sessions that access x and z. The order of the two writes of x
+/// follows only from anti-dependencies.
+fn anti_dependency_history(writers: &[&str]) -> Vec<Op> {
     let lines = ["w z 1, r x 1", "r x 2, r z 0"];
-    history(&[last, &lines].concat(), true)
+    parse_history(&[writers, &lines].concat(), true)
 }
 
 #[test]
-fn what_only_a_search_can_tell_is_not_sequential() {
-    let ops = two_steps(&["w x 1, r y 0", "w y 1, w x 2"]);
-    let sequential = holds(&report(&ops), Sequential);
+fn search_finds_sequential_violation() {
+    let ops = anti_dependency_history(&["w x 1, r y 0", "w y 1, w x 2"]);
+    let sequential = holds(&check_history(&ops), Sequential);
     assert_eq!(
-        (sequential, Plain::new(&ops).holds(Sequential)),
+        (sequential, BruteForceOracle::new(&ops).holds(Sequential)),
         (Some(false), Some(false))
     );
-    // Nor is it if the second write never returned, as its session had written before.
-    let mut open = ops;
-    open[3].timed.ret = NEVER;
-    let sequential = holds(&report(&open), Sequential);
+    // The violation remains if the write of 2 is indeterminate, because it still follows its
+    // session's earlier write.
+    let mut pending = ops;
+    pending[3].timed.ret = NEVER;
+    let sequential = holds(&check_history(&pending), Sequential);
     assert_eq!(
-        (sequential, Plain::new(&open).holds(Sequential)),
+        (
+            sequential,
+            BruteForceOracle::new(&pending).holds(Sequential)
+        ),
         (Some(false), Some(false))
     );
-    // If that was another session, there is an order.
-    open[3].session = 9;
-    let sequential = holds(&report(&open), Sequential);
+    // If that write belongs to a separate session, a sequential order exists.
+    pending[3].session = 9;
+    let sequential = holds(&check_history(&pending), Sequential);
     assert_eq!(
-        (sequential, Plain::new(&open).holds(Sequential)),
+        (
+            sequential,
+            BruteForceOracle::new(&pending).holds(Sequential)
+        ),
         (Some(true), Some(true))
     );
 }
 
 #[test]
-fn a_search_that_began_wrongly_begins_again() {
-    // The first session's write is possible at once, but has to wait for the second one's.
+fn search_backtracks_after_wrong_first_choice() {
+    // The first session's write can be scheduled immediately, but must wait for the second
+    // session's.
     for calls in [[0, 1], [1, 0]] {
-        let mut ops = two_steps(&["w x 1", "w x 2"]);
+        let mut ops = anti_dependency_history(&["w x 1", "w x 2"]);
         let times = [ops[0].timed, ops[1].timed];
         for at in [0, 1] {
             (ops[at].timed.call, ops[at].timed.ret) = (times[calls[at]].call, times[calls[at]].ret);
         }
-        for is_turned in [false, true] {
-            if is_turned {
+        for is_swapped in [false, true] {
+            if is_swapped {
                 ops.swap(0, 1);
             }
-            let sequential = holds(&report(&ops), Sequential);
-            let expected = Plain::new(&ops).holds(Sequential);
+            let sequential = holds(&check_history(&ops), Sequential);
+            let expected = BruteForceOracle::new(&ops).holds(Sequential);
             assert_eq!((sequential, expected), (Some(true), Some(true)), "{ops:?}");
         }
     }
 }
 
 #[test]
-fn an_update_that_changes_nothing_only_reads() {
-    let mut ops = history(&["w x 1", "r x 1", "r x 1"], true);
+fn no_op_update_is_treated_as_read() {
+    let mut ops = parse_history(&["w x 1", "r x 1", "r x 1"], true);
     ops[1].timed.op = Access::Update {
-        found: 1,
+        read: 1,
         written: 1,
     };
-    assert_eq!(holds(&report(&ops), Linearizable), Some(true));
+    assert_eq!(holds(&check_history(&ops), Linearizable), Some(true));
 }
 
-/// Operations of sessions on one key, with their invocations and returns.
-fn on_one_key(ops: &[(u32, u32, u32, Access<u8>)]) -> Vec<Op> {
+/// Builds a history on one key from `(session, invocation, completion, access)` tuples.
+fn single_key_history(ops: &[(u32, u32, u32, Access<u8>)]) -> Vec<Op> {
     let op = |(session, call, ret, op): &(u32, u32, u32, Access<u8>)| Op {
         session: *session,
         key: 0,
-        timed: Timed {
+        timed: TimedOp {
             call: *call,
             ret: *ret,
             op: *op,
@@ -305,15 +317,15 @@ fn on_one_key(ops: &[(u32, u32, u32, Access<u8>)]) -> Vec<Op> {
 }
 
 #[test]
-fn a_write_that_never_returned_may_be_seen_without_what_came_before_it() {
-    let ops = on_one_key(&[
+fn indeterminate_write_may_be_seen_without_its_predecessors() {
+    let ops = single_key_history(&[
         (0, 1, NEVER, Access::Write(2)),
         (
             0,
             3,
             4,
             Access::Update {
-                found: 0,
+                read: 0,
                 written: 3,
             },
         ),
@@ -322,19 +334,22 @@ fn a_write_that_never_returned_may_be_seen_without_what_came_before_it() {
         (0, 8, 9, Access::Read(2)),
         (0, 10, 11, Access::Write(5)),
     ]);
-    assert_eq!(Plain::new(&ops).holds(WritesFollowReads), Some(true));
-    assert_eq!(holds(&report(&ops), WritesFollowReads), Some(true));
+    assert_eq!(
+        BruteForceOracle::new(&ops).holds(WritesFollowReads),
+        Some(true)
+    );
+    assert_eq!(holds(&check_history(&ops), WritesFollowReads), Some(true));
 }
 
 #[test]
-fn a_session_that_saw_a_write_sees_what_its_writer_had_read() {
-    let ops = on_one_key(&[
+fn writes_follow_reads_covers_reads_of_updates() {
+    let ops = single_key_history(&[
         (
             2,
             0,
             3,
             Access::Update {
-                found: 0,
+                read: 0,
                 written: 1,
             },
         ),
@@ -345,7 +360,7 @@ fn a_session_that_saw_a_write_sees_what_its_writer_had_read() {
             6,
             9,
             Access::Update {
-                found: 3,
+                read: 3,
                 written: 4,
             },
         ),
@@ -353,20 +368,23 @@ fn a_session_that_saw_a_write_sees_what_its_writer_had_read() {
         (0, 10, 13, Access::Read(2)),
         (2, 11, 12, Access::Read(4)),
     ]);
-    assert_eq!(Plain::new(&ops).holds(WritesFollowReads), Some(false));
-    assert_eq!(holds(&report(&ops), WritesFollowReads), Some(false));
+    assert_eq!(
+        BruteForceOracle::new(&ops).holds(WritesFollowReads),
+        Some(false)
+    );
+    assert_eq!(holds(&check_history(&ops), WritesFollowReads), Some(false));
 }
 
 #[test]
-fn what_an_update_without_an_end_found_is_its_cause() {
-    let ops = on_one_key(&[
+fn indeterminate_update_depends_on_value_it_read() {
+    let ops = single_key_history(&[
         (0, 0, NEVER, Access::Write(1)),
         (
             1,
             2,
             NEVER,
             Access::Update {
-                found: 1,
+                read: 1,
                 written: 2,
             },
         ),
@@ -374,14 +392,19 @@ fn what_an_update_without_an_end_found_is_its_cause() {
         (2, 6, 7, Access::Read(1)),
     ]);
     for level in [Causal, CausalConvergence, Sequential] {
-        assert_eq!(Plain::new(&ops).holds(level), Some(false), "{level:?}");
-        assert_eq!(holds(&report(&ops), level), Some(false), "{level:?}");
+        assert_eq!(
+            BruteForceOracle::new(&ops).holds(level),
+            Some(false),
+            "{level:?}"
+        );
+        assert_eq!(holds(&check_history(&ops), level), Some(false), "{level:?}");
     }
 }
 
 #[test]
-fn a_stale_read_is_found_beside_writes_that_are_concurrent() {
-    // When 1 is read, 5 is among its causes as well, and concurrent to it: only 2 overwrote it.
+fn stale_read_is_found_among_concurrent_writes() {
+    // The last read of 1 also causally follows the write of 5. That write is concurrent with the
+    // write of 1, so only 2 overwrote it.
     let lines = [
         "w x 5, w y 6",
         "w x 1",
@@ -389,7 +412,7 @@ fn a_stale_read_is_found_beside_writes_that_are_concurrent() {
         "r y 3, w z 4",
         "r y 6, r z 4, r x 1",
     ];
-    check(
+    assert_levels(
         &lines,
         &[Pram, MonotonicReads, WritesFollowReads],
         &[Causal],
@@ -397,22 +420,27 @@ fn a_stale_read_is_found_beside_writes_that_are_concurrent() {
 }
 
 #[test]
-fn what_comes_before_an_update_comes_before_what_it_found() {
-    // 5 was a cause of the read of 2, so it came before the update, and so before 1.
+fn write_before_update_precedes_write_it_read() {
+    // The write of 5 causally precedes the read of 2. It must therefore precede the update, and so
+    // also the write of 1.
     for reader in ["u x 1>2, r y 6, r x 2", "r x 1, u x 1>2, r y 6, r x 2"] {
         let lines = ["w x 1, w x 5, w y 6", reader];
-        assert_eq!(Plain::new(&history(&lines, true)).holds(Pram), Some(false));
-        check(&lines, &[], &[Pram, CausalMemory]);
+        assert_eq!(
+            BruteForceOracle::new(&parse_history(&lines, true)).holds(Pram),
+            Some(false)
+        );
+        assert_levels(&lines, &[], &[Pram, CausalMemory]);
     }
 }
 
 #[test]
-fn a_write_that_was_seen_does_not_hide_one_that_was_done() {
-    // The write of x that the second session accessed last is 3, which is concurrent to 1.
+fn observed_write_does_not_mask_own_overwrite() {
+    // The second session last saw x = 3, which is concurrent with 1. Its own write of 2 still makes
+    // 1 stale.
     let lines = ["o x 3", "w x 1, w x 2, r x 3, w y 6", "r y 6, r x 1"];
     assert_eq!(
-        Plain::new(&history(&lines, true)).holds(Causal),
+        BruteForceOracle::new(&parse_history(&lines, true)).holds(Causal),
         Some(false)
     );
-    check(&lines, &[], &[Causal]);
+    assert_levels(&lines, &[], &[Causal]);
 }

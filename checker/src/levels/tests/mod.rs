@@ -1,12 +1,13 @@
-//! The levels agree with their definitions and with each other, and their witnesses are valid.
+//! Tests that the level checks agree with the definitions and with each other, and that their
+//! witnesses are valid.
 
 mod definitions;
 mod histories;
 mod large;
 mod literature;
 
-use definitions::Plain;
-use histories::{Op, draw, draw_sequential};
+use definitions::BruteForceOracle;
+use histories::{Op, generate, generate_sequential};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -16,20 +17,20 @@ use crate::oracle::for_each_case;
 use crate::timed::NEVER;
 use rand::RngExt;
 
-fn report(ops: &[Op]) -> Report<u8> {
-    judge(0, ops, &Budget::AMPLE).expect("different values")
+fn check_history(ops: &[Op]) -> ConsistencyReport<u8> {
+    check_all(0, ops, &Budget::DEFAULT).expect("written values are unique")
 }
 
-/// Whether a level holds; `None` if it is unknown.
-fn holds(report: &Report<u8>, level: Level) -> Option<bool> {
-    match report.standing(level) {
-        Standing::Holds => Some(true),
-        Standing::Broken(_) => Some(false),
-        Standing::Unknown(_) => None,
+/// Returns whether `level` holds, or `None` if it is unknown.
+fn holds(report: &ConsistencyReport<u8>, level: Level) -> Option<bool> {
+    match report.status(level) {
+        LevelStatus::Holds => Some(true),
+        LevelStatus::Violated(_) => Some(false),
+        LevelStatus::Unknown(_) => None,
     }
 }
 
-fn all(report: &Report<u8>) -> Vec<(Level, Option<bool>)> {
+fn level_results(report: &ConsistencyReport<u8>) -> Vec<(Level, Option<bool>)> {
     Level::ALL
         .into_iter()
         .map(|level| (level, holds(report, level)))
@@ -40,18 +41,18 @@ fn all(report: &Report<u8>) -> Vec<(Level, Option<bool>)> {
 fn every_level_agrees_with_its_definition() {
     let counts: RefCell<BTreeMap<(Level, bool), u64>> = RefCell::default();
     for_each_case(|seed, random| {
-        let ops = draw(random);
-        let report = report(&ops);
-        let plain = Plain::new(&ops);
+        let ops = generate(random);
+        let report = check_history(&ops);
+        let oracle = BruteForceOracle::new(&ops);
         for level in Level::ALL {
-            let Some(found) = holds(&report, level) else {
+            let Some(actual) = holds(&report, level) else {
                 assert_eq!(level, Level::Eventual);
-                assert_eq!(plain.holds(level), None, "seed {seed}: {ops:#?}");
+                assert_eq!(oracle.holds(level), None, "seed {seed}: {ops:#?}");
                 continue;
             };
-            let expected = plain.holds(level).unwrap_or(true);
-            assert_eq!(found, expected, "seed {seed}: {level:?} of {ops:?}");
-            *counts.borrow_mut().entry((level, found)).or_default() += 1;
+            let expected = oracle.holds(level).unwrap_or(true);
+            assert_eq!(actual, expected, "seed {seed}: {level:?} of {ops:?}");
+            *counts.borrow_mut().entry((level, actual)).or_default() += 1;
         }
     });
     for level in Level::ALL {
@@ -65,10 +66,10 @@ fn every_level_agrees_with_its_definition() {
 
 #[test]
 fn stronger_levels_imply_weaker_ones() {
-    let apart: RefCell<BTreeMap<(Level, Level), u64>> = RefCell::default();
+    let counterexamples: RefCell<BTreeMap<(Level, Level), u64>> = RefCell::default();
     for_each_case(|seed, random| {
-        let ops = draw(random);
-        let report = report(&ops);
+        let ops = generate(random);
+        let report = check_history(&ops);
         for strong in Level::ALL {
             for weak in Level::ALL {
                 let both = (holds(&report, strong), holds(&report, weak));
@@ -77,82 +78,85 @@ fn stronger_levels_imply_weaker_ones() {
                         !strong.implies(weak),
                         "seed {seed}: {strong:?} {weak:?} {ops:#?}"
                     );
-                    *apart.borrow_mut().entry((strong, weak)).or_default() += 1;
+                    *counterexamples
+                        .borrow_mut()
+                        .entry((strong, weak))
+                        .or_default() += 1;
                 }
             }
         }
     });
-    // Each missing implication has a counterexample.
-    let mut unmet: Vec<(Level, Level)> = Vec::new();
+    // Every pair of levels without an implication must have a counterexample.
+    let mut missing: Vec<(Level, Level)> = Vec::new();
     for strong in Level::ALL {
         for weak in Level::ALL {
-            let is_met = apart.borrow().contains_key(&(strong, weak));
-            if !is_met && !strong.implies(weak) {
-                unmet.push((strong, weak));
+            let has_counterexample = counterexamples.borrow().contains_key(&(strong, weak));
+            if !has_counterexample && !strong.implies(weak) {
+                missing.push((strong, weak));
             }
         }
     }
-    unmet.retain(|pair| !RARE.contains(pair));
-    assert_eq!(unmet, []);
+    missing.retain(|pair| !RARELY_DISTINGUISHED.contains(pair));
+    assert_eq!(missing, []);
 }
 
-/// Levels that only longer histories distinguish; see [`literature`].
-const RARE: [(Level, Level); 2] = [
+/// Pairs of levels that only longer histories can distinguish. See [`literature`] for examples.
+const RARELY_DISTINGUISHED: [(Level, Level); 2] = [
     (Level::CausalConvergence, Level::CausalMemory),
     (Level::CausalConvergence, Level::Pram),
 ];
 
 #[test]
-fn a_witness_breaks_the_level_by_itself() {
+fn witness_alone_violates_level() {
     for_each_case(|seed, random| {
-        let ops = draw(random);
-        let report = report(&ops);
-        let plain = Plain::new(&ops);
+        let ops = generate(random);
+        let report = check_history(&ops);
+        let oracle = BruteForceOracle::new(&ops);
         for level in Level::ALL {
-            let Standing::Broken(witness) = report.standing(level) else {
+            let LevelStatus::Violated(witness) = report.status(level) else {
                 continue;
             };
-            let told = format!("seed {seed}: {level:?} {witness:#?} of {ops:#?}");
-            assert!(!witness.steps.is_empty(), "{told}");
-            assert!(witness.proof.len() <= ops.len(), "{told}");
+            let context = format!("seed {seed}: {level:?} {witness:#?} of {ops:#?}");
+            assert!(!witness.steps.is_empty(), "{context}");
+            assert!(witness.subhistory.len() <= ops.len(), "{context}");
             assert_eq!(
-                Plain::new(&witness.proof).holds(level),
+                BruteForceOracle::new(&witness.subhistory).holds(level),
                 Some(false),
-                "{told}"
+                "{context}"
             );
             assert_eq!(
-                holds(&judge_all(&witness.proof), level),
+                holds(&check_witness(&witness.subhistory), level),
                 Some(false),
-                "{told}"
+                "{context}"
             );
-            assert_eq!(plain.holds(level), Some(false), "{told}");
+            assert_eq!(oracle.holds(level), Some(false), "{context}");
             for step in &witness.steps {
                 let name = |op: u32| format!("<{op}>");
-                let sentence = step.sentence(name, name);
+                let message = step.message(name, name);
                 assert!(
-                    sentence.ends_with('.') && !sentence.contains("  "),
-                    "{sentence}"
+                    message.ends_with('.') && !message.contains("  "),
+                    "{message}"
                 );
             }
         }
     });
 }
 
-fn judge_all(ops: &[Op]) -> Report<u8> {
-    report(ops)
+fn check_witness(ops: &[Op]) -> ConsistencyReport<u8> {
+    check_history(ops)
 }
 
 #[test]
 fn unread_indeterminate_operations_do_not_matter() {
     for_each_case(|seed, random| {
-        let ops = draw(random);
-        let known = all(&report(&ops));
+        let ops = generate(random);
+        let expected = level_results(&check_history(&ops));
         let mut more = ops.clone();
-        // An indeterminate write that is not read, and an indeterminate read.
+        // Add an indeterminate write that nothing reads, and an indeterminate read.
         for (value, op) in [(200, Access::Write(200)), (201, Access::Read(201))] {
             let call = 1000 + value;
             let (session, key) = (random.random_range(0..3), random.random_range(0..2));
-            let timed = crate::Timed {
+            let timed = crate::TimedOp {
                 call,
                 ret: NEVER,
                 op,
@@ -163,15 +167,19 @@ fn unread_indeterminate_operations_do_not_matter() {
                 timed,
             });
         }
-        assert_eq!(all(&report(&more)), known, "seed {seed}: {ops:#?}");
+        assert_eq!(
+            level_results(&check_history(&more)),
+            expected,
+            "seed {seed}: {ops:#?}"
+        );
     });
 }
 
 #[test]
-fn what_took_effect_in_one_order_is_sequential() {
+fn sequential_histories_satisfy_all_implied_levels() {
     for_each_case(|seed, random| {
-        let ops = draw_sequential(random);
-        let report = report(&ops);
+        let ops = generate_sequential(random);
+        let report = check_history(&ops);
         for level in Level::ALL
             .into_iter()
             .filter(|level| Level::Sequential.implies(*level))
@@ -183,10 +191,10 @@ fn what_took_effect_in_one_order_is_sequential() {
 }
 
 #[test]
-fn names_and_places_and_times_do_not_matter() {
+fn results_are_invariant_under_relabeling_and_shuffling() {
     for_each_case(|seed, random| {
-        let ops = draw(random);
-        let known = all(&report(&ops));
+        let ops = generate(random);
+        let expected = level_results(&check_history(&ops));
         let mut other = ops.clone();
         for op in &mut other {
             op.session = 17 - 3 * op.session;
@@ -199,31 +207,35 @@ fn names_and_places_and_times_do_not_matter() {
         for at in (1..other.len()).rev() {
             other.swap(at, random.random_range(0..=at));
         }
-        assert_eq!(all(&report(&other)), known, "seed {seed}: {ops:#?}");
+        assert_eq!(
+            level_results(&check_history(&other)),
+            expected,
+            "seed {seed}: {ops:#?}"
+        );
     });
 }
 
 #[test]
-fn staleness_is_what_it_says() {
+fn staleness_matches_oracle() {
     for_each_case(|seed, random| {
-        let ops = draw(random);
+        let ops = generate(random);
         let times: Vec<(u64, u64)> = ops
             .iter()
             .map(|op| (10 * u64::from(op.timed.call), 10 * u64::from(op.timed.ret)))
             .collect();
-        let measured = staleness(0, &ops, &times).expect("different values");
-        let expected = Plain::new(&ops).staleness();
-        let shown = measured.map(|m| {
+        let measured = measure_staleness(0, &ops, &times).expect("written values are unique");
+        let expected = BruteForceOracle::new(&ops).staleness();
+        let actual = measured.map(|m| {
             (
                 m.reads,
                 m.stale_reads,
                 m.inversions,
-                m.versions.max,
-                m.behind_ns.max,
+                m.version_lag.max,
+                m.time_lag_ns.max,
             )
         });
-        assert_eq!(shown, expected, "seed {seed}: {ops:#?}");
-        let is_regular = holds(&report(&ops), Level::Regular);
+        assert_eq!(actual, expected, "seed {seed}: {ops:#?}");
+        let is_regular = holds(&check_history(&ops), Level::Regular);
         let is_stale = measured.is_none_or(|m| m.stale_reads > 0);
         assert!(
             !(is_stale && is_regular == Some(true)),
@@ -233,27 +245,31 @@ fn staleness_is_what_it_says() {
 }
 
 #[test]
-fn values_must_be_different() {
+fn rejects_duplicate_writes() {
     let op = |key, value, call| SessionOp {
         session: 0,
         key,
-        timed: crate::Timed {
+        timed: crate::TimedOp {
             call,
             ret: call + 1,
             op: Access::Write(value),
         },
     };
-    let twice = judge(0, &[op(3, 1, 0), op(4, 1, 2), op(3, 1, 4)], &Budget::AMPLE);
-    let expected = NotUnique {
+    let twice = check_all(
+        0,
+        &[op(3, 1, 0), op(4, 1, 2), op(3, 1, 4)],
+        &Budget::DEFAULT,
+    );
+    let expected = DuplicateWriteError {
         key: 3,
         value: 1,
         ops: [Some(0), Some(2)],
     };
     assert_eq!(twice, Err(expected));
-    let initial = judge(0, &[op(3, 0, 0)], &Budget::AMPLE);
+    let initial = check_all(0, &[op(3, 0, 0)], &Budget::DEFAULT);
     assert_eq!(
         initial,
-        Err(NotUnique {
+        Err(DuplicateWriteError {
             key: 3,
             value: 0,
             ops: [None, Some(0)]
@@ -262,43 +278,43 @@ fn values_must_be_different() {
 }
 
 #[test]
-fn a_search_that_is_cut_short_says_so() {
-    let ops = literature::late_read();
-    let report = Budget::AMPLE.share(0, |budget| judge(0, &ops, budget));
-    let report = report.expect("different values");
-    let standing = report.standing(Level::Sequential);
+fn exhausted_budget_is_reported_as_unknown() {
+    let ops = literature::stale_read_history();
+    let report = Budget::DEFAULT.with_step_limit(0, |budget| check_all(0, &ops, budget));
+    let report = report.expect("written values are unique");
+    let status = report.status(Level::Sequential);
     assert_eq!(
-        standing,
-        &Standing::Unknown(Why::Exhausted(Exhausted::Steps))
+        status,
+        &LevelStatus::Unknown(UnknownReason::Exhausted(Exhausted::Steps))
     );
 }
 
 #[test]
-fn less_of_a_budget_makes_unknown_and_never_another_answer() {
+fn smaller_budget_never_flips_a_result() {
     let unknown = std::cell::Cell::new(0);
     for_each_case(|seed, random| {
-        let ops = draw(random);
-        let known = all(&report(&ops));
+        let ops = generate(random);
+        let expected = level_results(&check_history(&ops));
         let steps = 1 << random.random_range(0..16);
-        let fewer = Budget::AMPLE.share(steps, |budget| judge(0, &ops, budget));
-        let fewer = all(&fewer.expect("different values"));
-        for ((level, fewer), (_, known)) in fewer.into_iter().zip(known) {
+        let limited = Budget::DEFAULT.with_step_limit(steps, |budget| check_all(0, &ops, budget));
+        let limited = level_results(&limited.expect("written values are unique"));
+        for ((level, limited), (_, expected)) in limited.into_iter().zip(expected) {
             assert!(
-                fewer.is_none() || fewer == known,
+                limited.is_none() || limited == expected,
                 "seed {seed}: {level:?} with {steps} steps of {ops:?}"
             );
-            unknown.set(unknown.get() + u32::from(fewer != known));
+            unknown.set(unknown.get() + u32::from(limited != expected));
         }
     });
     assert!(unknown.get() > 100, "{unknown:?}");
 }
 
 #[test]
-fn a_read_of_what_did_not_happen_names_it() {
+fn aborted_read_witness_includes_aborted_write() {
     let op = |key, access| SessionOp {
         session: key,
         key,
-        timed: crate::Timed {
+        timed: crate::TimedOp {
             call: 0,
             ret: 1,
             op: access,
@@ -313,57 +329,57 @@ fn a_read_of_what_did_not_happen_names_it() {
     for (at, op) in (0..).zip(&mut ops) {
         (op.timed.call, op.timed.ret) = (2 * at, 2 * at + 1);
     }
-    let report = report(&ops);
+    let report = check_history(&ops);
     for level in Level::ALL {
-        let Standing::Broken(witness) = report.standing(level) else {
+        let LevelStatus::Violated(witness) = report.status(level) else {
             panic!("{level:?} of {report:?}");
         };
         assert_eq!(
-            (witness.flaw, &witness.ops[..]),
+            (witness.anomaly, &witness.ops[..]),
             (LevelAnomaly::AbortedRead, &[3, 2][..])
         );
-        assert_eq!(witness.proof, ops[2..]);
+        assert_eq!(witness.subhistory, ops[2..]);
     }
 }
 
 #[test]
-fn names_are_those_that_are_documented() {
+fn names_match_documentation() {
     let levels = [
         (Level::Linearizable, "linearizable"),
         (Level::CausalConvergence, "causal-convergence"),
         (Level::Eventual, "eventual"),
     ];
-    for (level, word) in levels {
-        assert_eq!(level.word(), word);
+    for (level, name) in levels {
+        assert_eq!(level.as_str(), name);
     }
-    assert_eq!(LevelAnomaly::AbortedRead.word(), "aborted-read");
+    assert_eq!(LevelAnomaly::AbortedRead.as_str(), "aborted-read");
     assert_eq!(
-        LevelAnomaly::Register(crate::rules::Kind::StaleRead).word(),
+        LevelAnomaly::Register(crate::rules::AnomalyKind::StaleRead).as_str(),
         "stale-read"
     );
 }
 
 #[test]
-fn the_share_of_stale_reads_is_between_0_and_1() {
+fn computes_stale_fraction() {
     let session = |access, call| SessionOp {
         session: 0,
         key: 0,
-        timed: crate::Timed {
+        timed: crate::TimedOp {
             call,
             ret: call + 1,
             op: access,
         },
     };
     let mut ops = vec![session(Access::Write(1), 0)];
-    let share = |ops: &[Op]| {
+    let fraction = |ops: &[Op]| {
         let times = vec![(0, 0); ops.len()];
-        let measured = staleness(0, ops, &times).expect("different values");
-        measured.map(|measured| measured.stale_share())
+        let measured = measure_staleness(0, ops, &times).expect("written values are unique");
+        measured.map(|measured| measured.stale_fraction())
     };
-    assert_eq!(share(&ops), Some(0.0));
+    assert_eq!(fraction(&ops), Some(0.0));
     ops.extend([0, 1, 1, 1].map(|found| session(Access::Read(found), 2)));
     for (at, op) in (0..).zip(&mut ops) {
         (op.timed.call, op.timed.ret) = (2 * at, 2 * at + 1);
     }
-    assert_eq!(share(&ops), Some(0.25));
+    assert_eq!(fraction(&ops), Some(0.25));
 }

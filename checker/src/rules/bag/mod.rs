@@ -1,66 +1,69 @@
-//! Unordered queues (bags) with distinct values: every value is taken at most once, in any order.
+//! The fast path for bags (unordered queues) with distinct values. Each value is taken at most
+//! once, in any order.
 //!
-//! A history is not linearizable if a value is taken that was never put, or twice, or before its
-//! put, or if a take finds nothing although at every moment some value was certainly present: the
-//! aspects VFresh, VRepet and VWit of Henzinger, Sezgin and Vafeiadis, *Aspect-oriented
-//! linearizability proofs* (CONCUR 2013), without the order. Takes `O(n log n)` time and `O(n)`
-//! memory for n operations.
+//! A history is not linearizable if a take returns a value that was never put, was already taken,
+//! or is not yet put. The same holds if a take finds the bag empty although some value was
+//! definitely present at every moment of the take. These are the aspects VFresh, VRepet and VWit
+//! from Henzinger, Sezgin and Vafeiadis, *Aspect-oriented linearizability proofs* (CONCUR 2013),
+//! without the ordering aspect.
+//!
+//! Takes `O(n log n)` time and `O(n)` memory for n operations.
 
 #[cfg(test)]
 mod tests;
 
 use std::hash::Hash;
 
-use super::container_rule::{Input, Rule};
+use super::container_rule::{ContainerFastPath, ContainerInput};
 use super::containers;
 use super::linearization_points::LinearizationPoints;
 use super::pairs::Contradiction;
-use super::{Ruling, empties};
+use super::{FastPathResult, empties};
 use crate::model::ContainerOp;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Judges operations sorted by invocation. Returns `None`, which leaves them to the search, when a
-/// value was put twice or an operation peeked.
+/// Checks a bag history, which must be sorted by invocation. Returns `None` if the fast path does
+/// not apply, for example because a value was put twice or an operation peeked.
 #[must_use]
-pub(crate) fn judge<V: Copy + Eq + Hash>(
-    ops: &[Timed<ContainerOp<V>>],
+pub(crate) fn check<V: Copy + Eq + Hash>(
+    ops: &[TimedOp<ContainerOp<V>>],
     with_order: bool,
-) -> Option<Ruling<ContainerOp<V>>> {
-    containers::judge::<V, Bag>(ops, with_order)
+) -> Option<FastPathResult<ContainerOp<V>>> {
+    containers::check::<V, Bag>(ops, with_order)
 }
 
 struct Bag;
 
-impl<V> Rule<V> for Bag {
-    fn decide(input: &Input<'_, V>) -> Result<Vec<u32>, Contradiction> {
-        let empty_at = empties::linearization_points(input.values, input.nothing, input.ops)?;
+impl<V> ContainerFastPath<V> for Bag {
+    fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
+        let empty_at = empties::linearization_points(input.values, input.empty_takes, input.ops)?;
         Ok(if input.with_order {
-            linearization(input, &empty_at)
+            linearize(input, &empty_at)
         } else {
             Vec::new()
         })
     }
 }
 
-fn linearization<V>(input: &Input<'_, V>, empty_at: &[u32]) -> Vec<u32> {
-    // Puts take effect as late, and takes as early, as possible.
+fn linearize<V>(input: &ContainerInput<'_, V>, empty_at: &[u32]) -> Vec<u32> {
+    // Linearize puts as late as possible and takes as early as possible.
     let mut points = LinearizationPoints::default();
     for value in input.values {
         let Some(take) = value.take else {
-            points.place(value.put_ret - 1, 4, value.put);
+            points.insert(value.put_ret - 1, 4, value.put);
             continue;
         };
-        if value.stays() {
-            points.place(value.put_ret - 1, 4, value.put);
-            points.place(value.take_call, 0, take);
+        if value.has_presence_interval() {
+            points.insert(value.put_ret - 1, 4, value.put);
+            points.insert(value.take_call, 0, take);
         } else {
-            let both = value.put_call.max(value.take_call);
-            points.place(both, 1, value.put);
-            points.place(both, 2, take);
+            let shared_point = value.put_call.max(value.take_call);
+            points.insert(shared_point, 1, value.put);
+            points.insert(shared_point, 2, take);
         }
     }
-    for (find, position) in input.nothing.iter().zip(empty_at) {
-        points.place(*position, 3, *find);
+    for (empty_take, position) in input.empty_takes.iter().zip(empty_at) {
+        points.insert(*position, 3, *empty_take);
     }
-    points.order()
+    points.into_order()
 }

@@ -1,22 +1,26 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Differential tests of the bag fast path against the brute-force oracle.
 
 use super::*;
 use crate::model::{Container, Discipline};
-use crate::oracle::Random;
-use crate::rules::agreement::{assert_all_met, compare, container_history, fair};
+use crate::oracle::SeededRng;
+use crate::rules::agreement::{
+    assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
+};
 
-const DISCIPLINE: Discipline = Discipline::Any;
+const DISCIPLINE: Discipline = Discipline::Unordered;
 
-fn history(random: &mut Random) -> Vec<Timed<ContainerOp<u8>>> {
-    container_history(random, DISCIPLINE)
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<ContainerOp<u8>>> {
+    generate_container_history(random, DISCIPLINE)
 }
 
 #[test]
-fn bags_agree_with_the_definition() {
-    let counts = compare(&Container::new(DISCIPLINE), history, |ops, with_order| {
-        fair(ops, judge(ops, with_order))
-    });
-    assert_all_met(
+fn agrees_with_oracle() {
+    let counts = compare_with_oracle(
+        &Container::new(DISCIPLINE),
+        generate_history,
+        |ops, with_order| assert_faithful_witness(ops, check(ops, with_order)),
+    );
+    assert_outcomes(
         &counts,
         &[
             "linearizable",

@@ -1,7 +1,7 @@
-//! A linearization of a counter whose adds are all equal.
+//! Builds a linearization for a counter whose adds are all equal.
 //!
-//! Reads with the same result are adjacent, and those with greater results follow. This bounds the
-//! linearization point of each add.
+//! Reads with the same result are adjacent in the linearization, and results only increase. This
+//! bounds the linearization point of each add.
 
 use std::collections::BTreeMap;
 
@@ -11,47 +11,49 @@ use crate::rules::linearization_points::LinearizationPoints;
 use crate::rules::slots;
 use crate::timed::NEVER;
 
-/// The time between the reads of one result and the reads of the next.
+/// The interval between the reads of one counter value and the reads of the next.
 #[derive(Debug, Clone, Copy)]
 struct Gap {
-    /// Sum of the adds in it.
+    /// The sum of the adds that must take effect in the gap.
     sum: i64,
-    /// The last invocation of a read before it.
+    /// The latest invocation of a read that precedes the gap.
     after: u32,
-    /// The first completion of a read after it.
+    /// The earliest completion of a read that follows the gap.
     before: u32,
 }
 
-/// A linearization of operations whose reads are within their bounds. Returns `None` if adds
-/// differ, or a result is no multiple of them.
-pub(super) fn linearization(ops: &[Op], with_order: bool) -> Option<Vec<u32>> {
+/// Returns a linearization of a history whose reads are within their bounds. It is empty unless
+/// `with_order` is set. Returns `None` if the adds are unequal or negative, or if a result is not a
+/// multiple of the increment.
+pub(super) fn linearize(ops: &[Op], with_order: bool) -> Option<Vec<u32>> {
     let mut adds: Vec<u32> = Vec::new();
-    let mut numbers: Vec<i64> = Vec::new();
+    let mut increments: Vec<i64> = Vec::new();
     let mut reads: BTreeMap<i64, Vec<u32>> = BTreeMap::new();
     for (id, timed) in (0..).zip(ops) {
         match timed.op {
             CounterOp::Add(0) => {}
             CounterOp::Add(number) => {
                 adds.push(id);
-                numbers.push(number);
+                increments.push(number);
             }
             CounterOp::Read(_) if timed.is_indeterminate() => {}
             CounterOp::Read(found) => reads.entry(found).or_default().push(id),
         }
     }
-    let number = numbers.first().copied().unwrap_or(1);
-    (number > 0 && numbers.iter().all(|other| *other == number)).then_some(())?;
-    let gaps = gaps(ops, &reads);
-    let adds = adds_between(ops, &adds, number, &gaps)?;
+    let increment = increments.first().copied().unwrap_or(1);
+    (increment > 0 && increments.iter().all(|other| *other == increment)).then_some(())?;
+    let gaps = find_gaps(ops, &reads);
+    let adds = assign_adds(ops, &adds, increment, &gaps)?;
     Some(if with_order {
-        order(ops, &adds, &gaps, &reads)
+        build_order(ops, &adds, &gaps, &reads)
     } else {
         Vec::new()
     })
 }
 
-/// The gaps between reads with different results, before the first of them and after the last.
-fn gaps(ops: &[Op], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<Gap> {
+/// Returns the gaps between reads with different results, plus one before the first read and one
+/// after the last.
+fn find_gaps(ops: &[Op], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<Gap> {
     let mut gaps = vec![Gap {
         sum: 0,
         after: 0,
@@ -68,7 +70,7 @@ fn gaps(ops: &[Op], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<Gap> {
             before: NEVER,
         });
     }
-    // From results to the sum of the adds in between.
+    // Convert the read results to differences: the sum of the adds in each gap.
     let mut found = 0;
     for at in 1..gaps.len() {
         gaps[at - 1].sum = gaps[at].sum - found;
@@ -80,14 +82,14 @@ fn gaps(ops: &[Op], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<Gap> {
     gaps
 }
 
-/// The adds in each gap.
-fn adds_between(ops: &[Op], adds: &[u32], number: i64, gaps: &[Gap]) -> Option<Vec<Vec<u32>>> {
+/// Assigns the adds to gaps and returns the adds of each gap, or `None` if no assignment exists.
+fn assign_adds(ops: &[Op], adds: &[u32], increment: i64, gaps: &[Gap]) -> Option<Vec<Vec<u32>>> {
     let mut counts: Vec<usize> = Vec::with_capacity(gaps.len());
     for gap in &gaps[..gaps.len() - 1] {
         counts.push(
-            usize::try_from(gap.sum / number)
+            usize::try_from(gap.sum / increment)
                 .ok()
-                .filter(|_| gap.sum % number == 0)?,
+                .filter(|_| gap.sum % increment == 0)?,
         );
     }
     let needed: usize = counts.iter().sum();
@@ -95,38 +97,44 @@ fn adds_between(ops: &[Op], adds: &[u32], number: i64, gaps: &[Gap]) -> Option<V
     let times = gaps.iter().zip(&counts);
     let times = times.flat_map(|(gap, count)| std::iter::repeat_n((gap.after, gap.before), *count));
     let row = slots::fill(ops, adds, &times.collect::<Vec<_>>(), needed);
-    let mut left = &row.ops[..];
-    let mut each = Vec::with_capacity(gaps.len());
+    let mut remaining = &row.ops[..];
+    let mut adds_by_gap = Vec::with_capacity(gaps.len());
     for count in counts {
-        let (these, others) = left.split_at(count.min(left.len()));
-        each.push(these.to_vec());
-        left = others;
+        let (these, others) = remaining.split_at(count.min(remaining.len()));
+        adds_by_gap.push(these.to_vec());
+        remaining = others;
     }
-    row.stuck.is_none().then_some(each)
+    row.failure.is_none().then_some(adds_by_gap)
 }
 
-/// Adds take effect as early as possible, each in its gap. Reads follow the gap before them.
-fn order(ops: &[Op], adds: &[Vec<u32>], gaps: &[Gap], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<u32> {
+/// Linearizes each add as early as possible within its gap, and each group of reads after the
+/// preceding gap.
+fn build_order(
+    ops: &[Op],
+    adds: &[Vec<u32>],
+    gaps: &[Gap],
+    reads: &BTreeMap<i64, Vec<u32>>,
+) -> Vec<u32> {
     let mut points = LinearizationPoints::default();
-    let (mut at, mut place) = (0, 0);
+    let (mut at, mut rank) = (0, 0);
     let mut reads = reads.values();
     for (adds, gap) in adds.iter().zip(gaps) {
         at = at.max(gap.after);
         for add in adds {
             at = at.max(ops[*add as usize].call);
-            place += 1;
-            points.place(at, place, *add);
+            rank += 1;
+            points.insert(at, rank, *add);
         }
-        place += 1;
+        rank += 1;
         for read in reads.next().into_iter().flatten() {
-            points.place(at.max(ops[*read as usize].call), place, *read);
+            points.insert(at.max(ops[*read as usize].call), rank, *read);
         }
     }
-    let nothing = (0..)
+    let zero_adds = (0..)
         .zip(ops)
         .filter(|(_, timed)| timed.op == CounterOp::Add(0));
-    for (add, timed) in nothing {
-        points.place(timed.call, 0, add);
+    for (add, timed) in zero_adds {
+        points.insert(timed.call, 0, add);
     }
-    points.order()
+    points.into_order()
 }

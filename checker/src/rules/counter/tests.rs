@@ -1,52 +1,52 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests of the counter fast path, including differential tests against the brute-force oracle.
 
 use rand::RngExt;
 
-use super::judge;
+use super::check;
 use crate::model::{Counter, CounterOp};
-use crate::oracle::{Random, Shape, one_in};
-use crate::rules::agreement::{assert_all_met, compare};
-use crate::rules::{Kind, Ruling, Witness};
-use crate::timed::{NEVER, Timed};
+use crate::oracle::{HistoryShape, SeededRng, one_in};
+use crate::rules::agreement::{assert_outcomes, compare_with_oracle};
+use crate::rules::{AnomalyKind, FastPathResult, Witness};
+use crate::timed::{NEVER, TimedOp};
 
-fn op(call: u32, ret: u32, op: CounterOp) -> Timed<CounterOp> {
-    Timed { call, ret, op }
+fn op(call: u32, ret: u32, op: CounterOp) -> TimedOp<CounterOp> {
+    TimedOp { call, ret, op }
 }
 
-/// Adds between `least` and `most`, and reads with some wrong results.
-fn history(random: &mut Random, least: i64, most: i64) -> Vec<Timed<CounterOp>> {
-    let shape = Shape::draw(random).with_many_indeterminate(random);
+/// Generates a history with adds in `min..=max` and reads that sometimes return a wrong result.
+fn generate_history(random: &mut SeededRng, min: i64, max: i64) -> Vec<TimedOp<CounterOp>> {
+    let shape = HistoryShape::generate(random).with_many_indeterminate(random);
     let mut sum = 0;
-    let slips = one_in(random, 2);
-    shape.fill(random, |random, is_known, has_effect| {
-        if is_known && !one_in(random, 3) {
-            let slip = i64::from(slips && one_in(random, 4)) * random.random_range(-2..=2);
-            return CounterOp::Read(sum + slip);
+    let has_errors = one_in(random, 2);
+    shape.build_history(random, |random, completes, has_effect| {
+        if completes && !one_in(random, 3) {
+            let error = i64::from(has_errors && one_in(random, 4)) * random.random_range(-2..=2);
+            return CounterOp::Read(sum + error);
         }
-        let number = random.random_range(least..=most);
+        let number = random.random_range(min..=max);
         sum += if has_effect { number } else { 0 };
         CounterOp::Add(number)
     })
 }
 
-const FOUND: [&str; 4] = ["linearizable", "missed-add", "phantom-add", "stale-read"];
+const OUTCOMES: [&str; 4] = ["linearizable", "missed-add", "phantom-add", "stale-read"];
 
 #[test]
-fn counters_to_which_ones_are_added_are_decided() {
-    let counts = compare(&Counter, |random| history(random, 1, 1), judge);
-    assert_all_met(&counts, &FOUND);
+fn unit_increments_are_always_decided() {
+    let counts = compare_with_oracle(&Counter, |random| generate_history(random, 1, 1), check);
+    assert_outcomes(&counts, &OUTCOMES);
 }
 
 #[test]
-fn counters_that_grow_have_bounds() {
-    let counts = compare(&Counter, |random| history(random, 0, 4), judge);
-    let left = &["left to the search"];
-    assert_all_met(&counts, &[&FOUND[..], left].concat());
+fn grow_only_counters_agree_with_oracle() {
+    let counts = compare_with_oracle(&Counter, |random| generate_history(random, 0, 4), check);
+    let fallback = &["left to the search"];
+    assert_outcomes(&counts, &[&OUTCOMES[..], fallback].concat());
 }
 
 #[test]
-fn counters_that_shrink_have_bounds() {
-    let counts = compare(&Counter, |random| history(random, -3, 3), judge);
+fn counters_with_negative_adds_agree_with_oracle() {
+    let counts = compare_with_oracle(&Counter, |random| generate_history(random, -3, 3), check);
     assert!(
         counts["missed-add"] > 100 && counts["phantom-add"] > 100,
         "{counts:?}"
@@ -54,7 +54,7 @@ fn counters_that_shrink_have_bounds() {
 }
 
 #[test]
-fn what_single_reads_do_not_show() {
+fn detects_missed_add_between_two_reads() {
     use CounterOp::{Add, Read};
     let ops = [
         op(0, 20, Add(1)),
@@ -62,52 +62,53 @@ fn what_single_reads_do_not_show() {
         op(4, 6, Add(1)),
         op(8, 9, Read(1)),
     ];
-    let found = witness(&ops);
+    let found = expect_witness(&ops);
     assert_eq!(
         (found.kind, &found.ops[..]),
-        (Kind::MissedAdd, &[1, 3, 2][..])
+        (AnomalyKind::MissedAdd, &[1, 3, 2][..])
     );
-    assert_eq!(found.proof, ops);
+    assert_eq!(found.subhistory, ops);
 }
 
-fn is_wrong(ops: &[Timed<CounterOp>]) -> bool {
-    matches!(judge(ops, false), Some(Ruling::Impossible(_)))
+fn has_violation(ops: &[TimedOp<CounterOp>]) -> bool {
+    matches!(check(ops, false), Some(FastPathResult::NotLinearizable(_)))
 }
 
-fn witness(ops: &[Timed<CounterOp>]) -> Witness<CounterOp> {
-    match judge(ops, false) {
-        Some(Ruling::Impossible(witness)) => witness,
+fn expect_witness(ops: &[TimedOp<CounterOp>]) -> Witness<CounterOp> {
+    match check(ops, false) {
+        Some(FastPathResult::NotLinearizable(witness)) => witness,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn one_read_finds_too_much_or_too_little() {
+fn detects_read_outside_bounds() {
     use CounterOp::{Add, Read};
-    let begun = [op(0, 1, Add(2)), op(2, 9, Add(4)), op(10, NEVER, Add(8))];
+    let adds = [op(0, 1, Add(2)), op(2, 9, Add(4)), op(10, NEVER, Add(8))];
     for (found, kind) in [
-        (1, Some(Kind::MissedAdd)),
+        (1, Some(AnomalyKind::MissedAdd)),
         (2, None),
         (6, None),
-        (7, Some(Kind::PhantomAdd)),
+        (7, Some(AnomalyKind::PhantomAdd)),
     ] {
-        let mut ops = begun.to_vec();
+        let mut ops = adds.to_vec();
         ops.insert(2, op(3, 4, Read(found)));
-        assert_eq!(is_wrong(&ops), kind.is_some(), "{found}");
+        assert_eq!(has_violation(&ops), kind.is_some(), "{found}");
         let Some(kind) = kind else { continue };
-        let witness = witness(&ops);
+        let witness = expect_witness(&ops);
         assert_eq!((witness.kind, &witness.ops[..]), (kind, &[2][..]));
-        // Adds that must, or that can, have taken effect.
-        let proof: &[_] = match kind {
-            Kind::MissedAdd => &[ops[0], ops[2]],
+        // The witness has the adds that must have taken effect (too low) or that may have (too
+        // high).
+        let expected: &[_] = match kind {
+            AnomalyKind::MissedAdd => &[ops[0], ops[2]],
             _ => &[ops[0], ops[1], ops[2]],
         };
-        assert_eq!(witness.proof, proof);
+        assert_eq!(witness.subhistory, expected);
     }
 }
 
 #[test]
-fn subtractions_leave_room_below_and_take_it_above() {
+fn negative_adds_lower_both_bounds() {
     use CounterOp::{Add, Read};
     let ops = |found| {
         [
@@ -117,16 +118,17 @@ fn subtractions_leave_room_below_and_take_it_above() {
             op(5, 6, Read(found)),
         ]
     };
-    let kinds = [1, 2, 4, 5].map(|found| is_wrong(&ops(found)).then(|| witness(&ops(found)).kind));
-    let (missed, phantom) = (Some(Kind::MissedAdd), Some(Kind::PhantomAdd));
+    let kinds = [1, 2, 4, 5]
+        .map(|found| has_violation(&ops(found)).then(|| expect_witness(&ops(found)).kind));
+    let (missed, phantom) = (Some(AnomalyKind::MissedAdd), Some(AnomalyKind::PhantomAdd));
     assert_eq!(kinds, [missed, None, None, phantom]);
-    assert_eq!(witness(&ops(1)).proof, ops(1));
+    assert_eq!(expect_witness(&ops(1)).subhistory, ops(1));
     let [one, other, _, read] = ops(5);
-    assert_eq!(witness(&ops(5)).proof, [one, other, read]);
+    assert_eq!(expect_witness(&ops(5)).subhistory, [one, other, read]);
 }
 
 #[test]
-fn two_reads_are_proof_with_all_adds_that_may_count() {
+fn two_read_witness_includes_all_observable_adds() {
     use CounterOp::{Add, Read};
     let ops = [
         op(0, 20, Add(1)),
@@ -135,9 +137,12 @@ fn two_reads_are_proof_with_all_adds_that_may_count() {
         op(4, 5, Read(1)),
         op(6, 7, Add(1)),
     ];
-    let found = witness(&ops);
-    assert_eq!((found.kind, &found.ops[..]), (Kind::StaleRead, &[2, 3][..]));
-    assert_eq!(found.proof, ops[..4]);
+    let found = expect_witness(&ops);
+    assert_eq!(
+        (found.kind, &found.ops[..]),
+        (AnomalyKind::StaleRead, &[2, 3][..])
+    );
+    assert_eq!(found.subhistory, ops[..4]);
     let ops = [
         op(0, 1, Add(2)),
         op(2, 30, Add(3)),
@@ -147,7 +152,7 @@ fn two_reads_are_proof_with_all_adds_that_may_count() {
         op(9, 10, Read(6)),
         op(11, 12, Add(1)),
     ];
-    assert!(!is_wrong(&ops));
+    assert!(!has_violation(&ops));
     let more = [
         op(0, 30, Add(1)),
         op(1, 2, Add(5)),
@@ -155,11 +160,11 @@ fn two_reads_are_proof_with_all_adds_that_may_count() {
         op(5, 6, Read(6)),
         op(7, 8, Add(1)),
     ];
-    assert!(!is_wrong(&more));
+    assert!(!has_violation(&more));
 }
 
 #[test]
-fn a_read_is_compared_with_the_one_before_that_found_most() {
+fn read_is_compared_with_greatest_earlier_read() {
     use CounterOp::{Add, Read};
     let ops = [
         op(0, 50, Add(4)),
@@ -170,11 +175,14 @@ fn a_read_is_compared_with_the_one_before_that_found_most() {
         op(8, 52, Read(5)),
         op(10, 11, Read(1)),
     ];
-    let found = witness(&ops);
-    assert_eq!((found.kind, &found.ops[..]), (Kind::StaleRead, &[3, 6][..]));
-    // An overlapping read may be linearized before it.
+    let found = expect_witness(&ops);
+    assert_eq!(
+        (found.kind, &found.ops[..]),
+        (AnomalyKind::StaleRead, &[3, 6][..])
+    );
+    // A read that overlaps the read of 5 may be linearized before it.
     let mut ops = ops;
     ops[6] = op(7, 11, Read(4));
     ops.swap(5, 6);
-    assert!(!is_wrong(&ops));
+    assert!(!has_violation(&ops));
 }

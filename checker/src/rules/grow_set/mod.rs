@@ -1,12 +1,12 @@
-//! Grow-only sets that are read whole.
+//! The fast path for grow-only sets whose reads return the whole set.
 //!
-//! The results of reads are ordered by inclusion. Sorted by size they give the order in which
-//! values were added, group by group. No operation of a later group completes before one of an
-//! earlier group is invoked.
+//! In a linearizable history, the read results are ordered by inclusion. Sorting them by size gives
+//! the order in which groups of values were added. No operation of a later group may complete
+//! before an operation of an earlier group is invoked.
 //!
-//! Exact; takes time in proportion to all that was read, and `O(n log n)` for n operations. A
-//! contradiction is between two or three operations, and concerns at most two values: proofs leave
-//! out all others.
+//! The check is exact. It takes time linear in the total size of the read results, plus
+//! `O(n log n)` for n operations. A contradiction involves at most three operations and two values,
+//! and witnesses omit all other values.
 
 mod proof;
 mod repeated;
@@ -17,49 +17,49 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
-use super::{Kind, Ruling, Witness};
-use crate::model::GrowingSetOp;
-use crate::timed::{NEVER, Timed};
+use super::{AnomalyKind, FastPathResult, Witness};
+use crate::model::GrowOnlySetOp;
+use crate::timed::{NEVER, TimedOp};
 use proof::Contradiction;
 
-/// Judges operations sorted by invocation.
+/// Checks a grow-only set history, which must be sorted by invocation.
 #[must_use]
-pub(crate) fn judge<V: Copy + Ord + Hash>(
-    ops: &[Timed<GrowingSetOp<V>>],
+pub(crate) fn check<V: Copy + Ord + Hash>(
+    ops: &[TimedOp<GrowOnlySetOp<V>>],
     with_order: bool,
-) -> Option<Ruling<GrowingSetOp<V>>> {
-    let Some(adds) = adds(ops) else {
-        return repeated::Once::of(ops).judge(with_order);
+) -> Option<FastPathResult<GrowOnlySetOp<V>>> {
+    let Some(adds) = index_adds(ops) else {
+        return repeated::MergedHistory::new(ops).check(with_order);
     };
-    Some(match groups(ops, &adds) {
+    Some(match group_ops(ops, &adds) {
         Err(contradiction) => {
-            let witness = contradiction.witness(ops, &adds);
-            let least = Witness::least(ops, witness.proof.clone(), contradicted);
-            Ruling::Impossible(least.unwrap_or(witness))
+            let witness = contradiction.to_witness(ops, &adds);
+            let minimal = Witness::from_candidates(ops, witness.subhistory.clone(), find_witness);
+            FastPathResult::NotLinearizable(minimal.unwrap_or(witness))
         }
-        Ok(groups) if with_order => Ruling::Linearizable(groups.concat()),
-        Ok(_) => Ruling::Linearizable(Vec::new()),
+        Ok(groups) if with_order => FastPathResult::Linearizable(groups.concat()),
+        Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
 }
 
-/// The witness of these operations, if they are impossible and contain the adds of all values that
-/// they read.
-fn contradicted<V: Copy + Ord + Hash>(
-    ops: &[Timed<GrowingSetOp<V>>],
-) -> Option<Witness<GrowingSetOp<V>>> {
-    let adds = adds(ops)?;
-    let witness = groups(ops, &adds).err()?.witness(ops, &adds);
-    (witness.kind != Kind::ThinAir).then_some(witness)
+/// Returns a witness if `ops` is not linearizable and contains the add of every value that it
+/// reads.
+fn find_witness<V: Copy + Ord + Hash>(
+    ops: &[TimedOp<GrowOnlySetOp<V>>],
+) -> Option<Witness<GrowOnlySetOp<V>>> {
+    let adds = index_adds(ops)?;
+    let witness = group_ops(ops, &adds).err()?.to_witness(ops, &adds);
+    (witness.kind != AnomalyKind::ThinAirRead).then_some(witness)
 }
 
-/// The add of each value.
-type Adds<V> = FxHashMap<V, u32>;
+/// A map from each value to the index of the operation that added it.
+type AddIndex<V> = FxHashMap<V, u32>;
 
-/// Returns `None` if a value was added twice.
-fn adds<V: Copy + Eq + Hash>(ops: &[Timed<GrowingSetOp<V>>]) -> Option<Adds<V>> {
-    let mut adds = Adds::default();
+/// Indexes the adds by value. Returns `None` if a value was added twice.
+fn index_adds<V: Copy + Eq + Hash>(ops: &[TimedOp<GrowOnlySetOp<V>>]) -> Option<AddIndex<V>> {
+    let mut adds = AddIndex::default();
     for (id, timed) in (0..).zip(ops) {
-        if let GrowingSetOp::Add(value) = timed.op
+        if let GrowOnlySetOp::Add(value) = timed.op
             && adds.insert(value, id).is_some()
         {
             return None;
@@ -68,16 +68,16 @@ fn adds<V: Copy + Eq + Hash>(ops: &[Timed<GrowingSetOp<V>>]) -> Option<Adds<V>> 
     Some(adds)
 }
 
-/// Groups of operations in linearization order; within a group any order is possible. Each group
-/// holds reads of one set, or the values added between it and the next. The last one holds adds
-/// that no read observed.
-fn groups<V: Copy + Ord + Hash>(
-    ops: &[Timed<GrowingSetOp<V>>],
-    adds: &Adds<V>,
+/// Partitions the operations into groups, in linearization order. A group holds either the reads
+/// with one result, or the adds between two consecutive results. The last group holds the adds that
+/// no read observed. The set's semantics allow any order within a group.
+fn group_ops<V: Copy + Ord + Hash>(
+    ops: &[TimedOp<GrowOnlySetOp<V>>],
+    adds: &AddIndex<V>,
 ) -> Result<Vec<Vec<u32>>, Contradiction<V>> {
     let mut reads: Vec<(u32, &[V])> = Vec::new();
     for (id, timed) in (0..).zip(ops) {
-        if let GrowingSetOp::Read(found) = &timed.op
+        if let GrowOnlySetOp::Read(found) = &timed.op
             && !timed.is_indeterminate()
         {
             reads.push((id, found));
@@ -86,67 +86,68 @@ fn groups<V: Copy + Ord + Hash>(
     reads.sort_by_key(|(_, found)| found.len());
     let mut is_read = vec![false; ops.len()];
     let mut groups: Vec<Vec<u32>> = vec![Vec::new()];
-    let mut before: (u32, &[V]) = (NEVER, &[]);
+    let mut previous: (u32, &[V]) = (NEVER, &[]);
     for (read, found) in reads {
-        let mut fresh = Vec::new();
+        let mut new_adds = Vec::new();
         for value in found {
             let Some(&add) = adds.get(value) else {
-                return Err(Contradiction::Phantom {
+                return Err(Contradiction::ThinAirRead {
                     read,
                     value: *value,
                 });
             };
             if !std::mem::replace(&mut is_read[add as usize], true) {
-                fresh.push(add);
+                new_adds.push(add);
             }
         }
-        if found.len() - fresh.len() != before.1.len() {
-            return Err(Contradiction::fork(before, (read, found)));
+        if found.len() - new_adds.len() != previous.1.len() {
+            return Err(Contradiction::long_fork(previous, (read, found)));
         }
-        if fresh.is_empty() {
+        if new_adds.is_empty() {
             groups
                 .last_mut()
                 .into_iter()
                 .for_each(|group| group.push(read));
         } else {
-            groups.extend([fresh, vec![read]]);
+            groups.extend([new_adds, vec![read]]);
         }
-        before = (read, found);
+        previous = (read, found);
     }
-    let is_left = |id: &u32| {
+    let is_unobserved = |id: &u32| {
         let timed = &ops[*id as usize];
-        let is_add = matches!(timed.op, GrowingSetOp::Add(_));
+        let is_add = matches!(timed.op, GrowOnlySetOp::Add(_));
         is_add && !is_read[*id as usize] && !timed.is_indeterminate()
     };
-    let mut left: Vec<u32> = (0..ops.len() as u32).filter(is_left).collect();
-    groups.push(std::mem::take(&mut left));
-    // Within a group the order of invocation is always possible.
+    let mut unobserved: Vec<u32> = (0..ops.len() as u32).filter(is_unobserved).collect();
+    groups.push(std::mem::take(&mut unobserved));
+    // Within a group, invocation order always respects real time.
     groups.iter_mut().for_each(|group| group.sort_unstable());
-    in_order(ops, &groups)?;
+    check_real_time_order(ops, &groups)?;
     Ok(groups)
 }
 
-/// No operation of a later group completed before one of an earlier group was invoked.
-fn in_order<V: Copy>(
-    ops: &[Timed<GrowingSetOp<V>>],
+/// Checks that no operation of a later group completed before an operation of an earlier group was
+/// invoked.
+fn check_real_time_order<V: Copy>(
+    ops: &[TimedOp<GrowOnlySetOp<V>>],
     groups: &[Vec<u32>],
 ) -> Result<(), Contradiction<V>> {
-    // The operation invoked last, of the groups so far.
+    // The operation with the latest invocation in the groups seen so far.
     let mut last: Option<u32> = None;
     for group in groups {
         if let Some(last) = last {
-            let returned = |id: &&u32| ops[**id as usize].precedes(&ops[last as usize]);
-            if let Some(later) = group.iter().find(returned) {
-                return Err(Contradiction::Backwards {
+            let precedes_last = |id: &&u32| ops[**id as usize].precedes(&ops[last as usize]);
+            if let Some(later) = group.iter().find(precedes_last) {
+                return Err(Contradiction::RealTimeViolation {
                     earlier: last,
                     later: *later,
                 });
             }
         }
-        let of_group = group.iter().copied();
+        let members = group.iter().copied();
         last = last
             .into_iter()
-            .chain(of_group)
+            .chain(members)
             .max_by_key(|id| ops[*id as usize].call);
     }
     Ok(())

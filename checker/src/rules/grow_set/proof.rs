@@ -1,87 +1,103 @@
-//! Reduces a contradiction to a witness: a few operations that are not linearizable by themselves.
+//! Turns a contradiction in a grow-only set history into a witness: a small subhistory that is not
+//! linearizable.
 
 use std::hash::Hash;
 
-use super::{Adds, Witness};
-use crate::model::GrowingSetOp;
-use crate::rules::Kind;
-use crate::timed::Timed;
+use super::{AddIndex, Witness};
+use crate::model::GrowOnlySetOp;
+use crate::rules::AnomalyKind;
+use crate::timed::TimedOp;
 
-/// Why there is no linearization.
+/// The reason why a grow-only set history is not linearizable.
 pub(super) enum Contradiction<V> {
-    /// A value was read that was never added.
-    Phantom { read: u32, value: V },
-    /// Each of two reads has a value that the other one misses.
-    Fork { reads: [u32; 2], values: [V; 2] },
-    /// An operation completed before the invocation of another one that must precede it.
-    Backwards { earlier: u32, later: u32 },
+    /// A read returned a value that was never added.
+    ThinAirRead { read: u32, value: V },
+    /// Each of two reads contains a value that the other one misses.
+    LongFork { reads: [u32; 2], values: [V; 2] },
+    /// `earlier` must be linearized before `later`, but `later` completed before `earlier` was
+    /// invoked.
+    RealTimeViolation { earlier: u32, later: u32 },
 }
 
 impl<V: Copy + Ord + Hash> Contradiction<V> {
-    /// Two reads that are not ordered by inclusion.
-    pub(super) fn fork(smaller: (u32, &[V]), larger: (u32, &[V])) -> Self {
-        let missing = |of: &[V], other: &[V]| {
-            of.iter()
+    /// Creates the contradiction for two reads whose results are not ordered by inclusion.
+    pub(super) fn long_fork(smaller: (u32, &[V]), larger: (u32, &[V])) -> Self {
+        let missing = |values: &[V], other: &[V]| {
+            values
+                .iter()
                 .copied()
                 .find(|value| other.binary_search(value).is_err())
         };
         match (missing(smaller.1, larger.1), missing(larger.1, smaller.1)) {
-            (Some(one), Some(other)) => Self::Fork {
+            (Some(one), Some(other)) => Self::LongFork {
                 reads: [smaller.0, larger.0],
                 values: [one, other],
             },
-            // Cannot occur: the larger read has at least the same size, so each misses a value.
-            _ => Self::Backwards {
+            // Unreachable: `larger` is at least as large as `smaller` but is not a superset, so
+            // each misses a value of the other.
+            _ => Self::RealTimeViolation {
                 earlier: smaller.0,
                 later: larger.0,
             },
         }
     }
 
-    pub(super) fn witness(
+    /// Builds the witness, with its reads restricted to the values involved.
+    pub(super) fn to_witness(
         &self,
-        ops: &[Timed<GrowingSetOp<V>>],
-        adds: &Adds<V>,
-    ) -> Witness<GrowingSetOp<V>> {
-        let (kind, concerned, values) = match self {
-            Self::Phantom { read, value } => (Kind::ThinAir, vec![*read], vec![*value]),
-            Self::Fork { reads, values } => (Kind::LongFork, reads.to_vec(), values.to_vec()),
-            Self::Backwards { earlier, later } => backwards(ops, *earlier, *later),
+        ops: &[TimedOp<GrowOnlySetOp<V>>],
+        adds: &AddIndex<V>,
+    ) -> Witness<GrowOnlySetOp<V>> {
+        let (kind, involved, values) = match self {
+            Self::ThinAirRead { read, value } => {
+                (AnomalyKind::ThinAirRead, vec![*read], vec![*value])
+            }
+            Self::LongFork { reads, values } => {
+                (AnomalyKind::LongFork, reads.to_vec(), values.to_vec())
+            }
+            Self::RealTimeViolation { earlier, later } => {
+                classify_order_violation(ops, *earlier, *later)
+            }
         };
-        let mut all = concerned.clone();
+        let mut all = involved.clone();
         all.extend(values.iter().filter_map(|value| adds.get(value)));
         all.sort_unstable();
         all.dedup();
         Witness {
             kind,
-            proof: all
+            subhistory: all
                 .iter()
-                .map(|op| only(&ops[*op as usize], &values))
+                .map(|op| restrict_to_values(&ops[*op as usize], &values))
                 .collect(),
-            ops: concerned,
+            ops: involved,
         }
     }
 }
 
-/// The anomaly of two operations in the wrong order, and the values that show it.
-fn backwards<V: Copy + Ord>(
-    ops: &[Timed<GrowingSetOp<V>>],
+/// Classifies a real-time order violation. Returns the anomaly, and the operations and values that
+/// demonstrate it.
+fn classify_order_violation<V: Copy + Ord>(
+    ops: &[TimedOp<GrowOnlySetOp<V>>],
     earlier: u32,
     later: u32,
-) -> (Kind, Vec<u32>, Vec<V>) {
-    use GrowingSetOp::{Add, Read};
+) -> (AnomalyKind, Vec<u32>, Vec<V>) {
+    use GrowOnlySetOp::{Add, Read};
     let pair = vec![later, earlier];
     match (&ops[earlier as usize].op, &ops[later as usize].op) {
-        (Add(value), Read(_)) => (Kind::FutureRead, pair, vec![*value]),
-        (Read(_), Add(value)) => (Kind::StaleRead, pair, vec![*value]),
+        (Add(value), Read(_)) => (AnomalyKind::FutureRead, pair, vec![*value]),
+        (Read(_), Add(value)) => (AnomalyKind::StaleRead, pair, vec![*value]),
         (Read(small), Read(large)) => {
-            let gone = large
+            let missing = large
                 .iter()
                 .find(|value| small.binary_search(value).is_err());
-            (Kind::StaleRead, pair, gone.copied().into_iter().collect())
+            (
+                AnomalyKind::StaleRead,
+                pair,
+                missing.copied().into_iter().collect(),
+            )
         }
         (Add(first), Add(second)) => {
-            // A read that has the first value but not the second.
+            // Find a read that contains the first value but not the second.
             let between = ops.iter().position(|timed| match &timed.op {
                 Read(found) => {
                     let has = |value| found.binary_search(value).is_ok();
@@ -91,21 +107,24 @@ fn backwards<V: Copy + Ord>(
             });
             let between = between.map(|at| at as u32);
             let all = between.into_iter().chain(pair).collect();
-            (Kind::StaleRead, all, vec![*first, *second])
+            (AnomalyKind::StaleRead, all, vec![*first, *second])
         }
     }
 }
 
-/// The operation restricted to these values.
-fn only<V: Copy + Ord>(timed: &Timed<GrowingSetOp<V>>, values: &[V]) -> Timed<GrowingSetOp<V>> {
+/// Returns a copy of the operation in which a read result contains only `values`.
+fn restrict_to_values<V: Copy + Ord>(
+    timed: &TimedOp<GrowOnlySetOp<V>>,
+    values: &[V],
+) -> TimedOp<GrowOnlySetOp<V>> {
     let op = match &timed.op {
-        GrowingSetOp::Read(found) => {
+        GrowOnlySetOp::Read(found) => {
             let kept = found.iter().copied().filter(|value| values.contains(value));
-            GrowingSetOp::Read(kept.collect())
+            GrowOnlySetOp::Read(kept.collect())
         }
-        add @ GrowingSetOp::Add(_) => add.clone(),
+        add @ GrowOnlySetOp::Add(_) => add.clone(),
     };
-    Timed {
+    TimedOp {
         call: timed.call,
         ret: timed.ret,
         op,

@@ -1,57 +1,70 @@
-//! Values that are added several times.
+//! Handles grow-only sets in which a value is added more than once.
 //!
-//! Only one add of a value has an effect. It is linearized after the first invocation and before
-//! the first completion of all of them. The add invoked first can always be that one, with no-ops
-//! after it. So they are merged into one add, from the first invocation to the first completion.
+//! Only one add of a value has an effect. Its linearization point lies between the earliest
+//! invocation and the earliest completion of all adds of that value. The add that was invoked first
+//! can always be the effective one, with the others as no-ops after it. All adds of a value are
+//! therefore merged into one that spans this interval.
 
 use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
-use super::{Ruling, Witness, judge};
-use crate::model::GrowingSetOp;
-use crate::timed::Timed;
+use super::{FastPathResult, Witness, check};
+use crate::model::GrowOnlySetOp;
+use crate::timed::TimedOp;
 
-/// A history with all adds of a value merged into one.
-pub(super) struct Once<'a, V> {
-    ops: &'a [Timed<GrowingSetOp<V>>],
-    once: Vec<Timed<GrowingSetOp<V>>>,
-    /// By merged operation: the add invoked first, and the one completed first.
-    ends: Vec<[u32; 2]>,
+/// A history in which all adds of a value are merged into one.
+pub(super) struct MergedHistory<'a, V> {
+    ops: &'a [TimedOp<GrowOnlySetOp<V>>],
+    merged: Vec<TimedOp<GrowOnlySetOp<V>>>,
+    /// For each merged operation, the original operation that was invoked first and the one that
+    /// completed first.
+    sources: Vec<[u32; 2]>,
 }
 
-impl<'a, V: Copy + Ord + Hash> Once<'a, V> {
-    pub(super) fn of(ops: &'a [Timed<GrowingSetOp<V>>]) -> Self {
-        let mut once: Vec<Timed<GrowingSetOp<V>>> = Vec::with_capacity(ops.len());
-        let mut ends: Vec<[u32; 2]> = Vec::with_capacity(ops.len());
+impl<'a, V: Copy + Ord + Hash> MergedHistory<'a, V> {
+    /// Merges the duplicate adds in `ops`, which must be sorted by invocation.
+    pub(super) fn new(ops: &'a [TimedOp<GrowOnlySetOp<V>>]) -> Self {
+        let mut merged: Vec<TimedOp<GrowOnlySetOp<V>>> = Vec::with_capacity(ops.len());
+        let mut sources: Vec<[u32; 2]> = Vec::with_capacity(ops.len());
         let mut adds: FxHashMap<V, usize> = FxHashMap::default();
         for (id, timed) in (0..).zip(ops) {
-            if let GrowingSetOp::Add(value) = timed.op {
-                let at = *adds.entry(value).or_insert(once.len());
-                if let Some(first) = once.get_mut(at) {
+            if let GrowOnlySetOp::Add(value) = timed.op {
+                let at = *adds.entry(value).or_insert(merged.len());
+                if let Some(first) = merged.get_mut(at) {
                     if timed.ret < first.ret {
-                        (first.ret, ends[at][1]) = (timed.ret, id);
+                        (first.ret, sources[at][1]) = (timed.ret, id);
                     }
                     continue;
                 }
             }
-            once.push(timed.clone());
-            ends.push([id; 2]);
+            merged.push(timed.clone());
+            sources.push([id; 2]);
         }
-        Self { ops, once, ends }
+        Self {
+            ops,
+            merged,
+            sources,
+        }
     }
 
-    pub(super) fn judge(&self, with_order: bool) -> Option<Ruling<GrowingSetOp<V>>> {
-        Some(match judge(&self.once, with_order)? {
-            Ruling::Linearizable(order) if with_order => Ruling::Linearizable(self.order(&order)),
-            Ruling::Linearizable(order) => Ruling::Linearizable(order),
-            Ruling::Impossible(witness) => Ruling::Impossible(self.witness(&witness)),
+    /// Checks the merged history and maps the result back to the original operations.
+    pub(super) fn check(&self, with_order: bool) -> Option<FastPathResult<GrowOnlySetOp<V>>> {
+        Some(match check(&self.merged, with_order)? {
+            FastPathResult::Linearizable(order) if with_order => {
+                FastPathResult::Linearizable(self.expand_order(&order))
+            }
+            FastPathResult::Linearizable(order) => FastPathResult::Linearizable(order),
+            FastPathResult::NotLinearizable(witness) => {
+                FastPathResult::NotLinearizable(self.expand_witness(&witness))
+            }
         })
     }
 
-    /// Adds without an effect are linearized as late as possible.
-    fn order(&self, order: &[u32]) -> Vec<u32> {
-        let first_called = |op: &u32| self.ends[*op as usize][0];
+    /// Maps a linearization back to the original operations. Adds without an effect are linearized
+    /// as late as possible.
+    fn expand_order(&self, order: &[u32]) -> Vec<u32> {
+        let first_called = |op: &u32| self.sources[*op as usize][0];
         let order: Vec<u32> = order.iter().map(first_called).collect();
         let mut last_call = 0;
         let calls = order.iter().map(|op| {
@@ -66,39 +79,40 @@ impl<'a, V: Copy + Ord + Hash> Once<'a, V> {
             !is_placed[*op as usize] && !timed.is_indeterminate()
         };
         let without_effect = (0..self.ops.len() as u32).filter(has_no_effect);
-        let place = |op: u32| {
+        let sort_key = |op: u32| {
             let ret = self.ops[op as usize].ret;
             (calls.partition_point(|call| *call < ret), 0, op)
         };
         let placed = (0..).zip(&order).map(|(at, op)| (at, 1, *op));
-        let mut all: Vec<(usize, u8, u32)> = without_effect.map(place).chain(placed).collect();
+        let mut all: Vec<(usize, u8, u32)> = without_effect.map(sort_key).chain(placed).collect();
         all.sort_unstable();
         all.into_iter().map(|(_, _, op)| op).collect()
     }
 
-    /// The witness in terms of the original operations. The last one concerned was invoked too
-    /// late, the others completed too early.
-    fn witness(&self, witness: &Witness<GrowingSetOp<V>>) -> Witness<GrowingSetOp<V>> {
+    /// Maps a witness back to the original operations. The last operation involved was invoked too
+    /// late, so it maps to the add that was invoked first. The others completed too early, so they
+    /// map to the add that completed first.
+    fn expand_witness(&self, witness: &Witness<GrowOnlySetOp<V>>) -> Witness<GrowOnlySetOp<V>> {
         let last = witness.ops.last();
-        let real = |op: &u32| {
+        let original = |op: &u32| {
             let is_early = Some(op) != last && witness.ops.contains(op);
-            self.ends[*op as usize][usize::from(is_early)]
+            self.sources[*op as usize][usize::from(is_early)]
         };
-        let number = |timed: &Timed<_>| {
-            let at = self.once.partition_point(|other| other.call < timed.call);
-            real(&(at as u32))
+        let original_index = |timed: &TimedOp<_>| {
+            let at = self.merged.partition_point(|other| other.call < timed.call);
+            original(&(at as u32))
         };
-        let proof = witness.proof.iter().map(|timed| {
-            let Timed { call, ret, .. } = self.ops[number(timed) as usize];
+        let subhistory = witness.subhistory.iter().map(|timed| {
+            let TimedOp { call, ret, .. } = self.ops[original_index(timed) as usize];
             let op = timed.op.clone();
-            Timed { call, ret, op }
+            TimedOp { call, ret, op }
         });
-        let mut proof: Vec<_> = proof.collect();
-        proof.sort_unstable_by_key(|timed| timed.call);
+        let mut subhistory: Vec<_> = subhistory.collect();
+        subhistory.sort_unstable_by_key(|timed| timed.call);
         Witness {
             kind: witness.kind,
-            ops: witness.ops.iter().map(real).collect(),
-            proof,
+            ops: witness.ops.iter().map(original).collect(),
+            subhistory,
         }
     }
 }

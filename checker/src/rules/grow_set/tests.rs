@@ -1,26 +1,28 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the grow-only set fast path against a brute-force linearizability check, and verifies its
+//! witnesses.
 
 use rand::RngExt;
 
 use super::*;
-use crate::model::GrowingSet;
-use crate::oracle::{Random, Shape, for_each_case, is_linearizable, one_in};
-use crate::rules::agreement::{assert_all_met, compare};
+use crate::model::GrowOnlySet;
+use crate::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
+use crate::rules::agreement::{assert_outcomes, compare_with_oracle};
 use crate::search::verify;
 
-fn history(random: &mut Random) -> Vec<Timed<GrowingSetOp<u8>>> {
+/// Generates a history in which every value is added at most once. One read may be corrupted.
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<GrowOnlySetOp<u8>>> {
     let (mut set, mut added) = (Vec::new(), 0);
-    let mut ops = Shape::draw(random).fill(random, |random, _, has_effect| {
+    let mut ops = HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
         if one_in(random, 2) {
-            return GrowingSetOp::Read(set.clone().into());
+            return GrowOnlySetOp::Read(set.clone().into());
         }
         added += 1;
         set.extend(has_effect.then_some(added));
-        GrowingSetOp::Add(added)
+        GrowOnlySetOp::Add(added)
     });
     if one_in(random, 2) {
         let at = random.random_range(0..ops.len());
-        if let GrowingSetOp::Read(found) = &mut ops[at].op {
+        if let GrowOnlySetOp::Read(found) = &mut ops[at].op {
             *found = (1..=added + 1).filter(|_| one_in(random, 2)).collect();
         }
     }
@@ -29,53 +31,53 @@ fn history(random: &mut Random) -> Vec<Timed<GrowingSetOp<u8>>> {
 }
 
 #[test]
-fn sets_agree_with_the_definition() {
-    let set = GrowingSet::default();
+fn agrees_with_oracle() {
+    let set = GrowOnlySet::default();
     let counts = std::cell::RefCell::new(std::collections::BTreeMap::new());
     for_each_case(|seed, random| {
-        let ops = history(random);
+        let ops = generate_history(random);
         let expected = is_linearizable(&set, &ops);
-        let kind = match judge(&ops, true).expect("values that are all different") {
-            Ruling::Linearizable(order) => {
+        let kind = match check(&ops, true).expect("the values are distinct") {
+            FastPathResult::Linearizable(order) => {
                 assert!(expected, "seed {seed}: {ops:#?}");
-                let flaw = verify(&set, &ops, &order);
-                assert_eq!(flaw, Ok(()), "seed {seed}: {order:?} {ops:#?}");
+                let verified = verify(&set, &ops, &order);
+                assert_eq!(verified, Ok(()), "seed {seed}: {order:?} {ops:#?}");
                 "linearizable"
             }
-            Ruling::Impossible(witness) => {
+            FastPathResult::NotLinearizable(witness) => {
                 assert!(!expected, "seed {seed}: {witness:?} of {ops:#?}");
-                let proof = &witness.proof;
+                let subhistory = &witness.subhistory;
                 assert!(
-                    !is_linearizable(&set, proof),
+                    !is_linearizable(&set, subhistory),
                     "seed {seed}: {witness:#?}, {ops:#?}"
                 );
-                assert!(proof.len() <= 5, "{proof:?}");
-                witness.kind.word()
+                assert!(subhistory.len() <= 5, "{subhistory:?}");
+                witness.kind.as_str()
             }
         };
         *counts.borrow_mut().entry(kind).or_insert(0u64) += 1;
     });
-    // Every kind of contradiction occurred.
+    // All five outcomes occurred: linearizable, and four kinds of anomaly.
     assert_eq!(counts.borrow().len(), 5, "{:?}", counts.borrow());
 }
 
-/// Few values, added repeatedly.
-fn repeated(random: &mut Random) -> Vec<Timed<GrowingSetOp<u8>>> {
+/// Generates a history in which a few values are added repeatedly. One read may be corrupted.
+fn generate_history_with_duplicates(random: &mut SeededRng) -> Vec<TimedOp<GrowOnlySetOp<u8>>> {
     let mut set: Vec<u8> = Vec::new();
-    let mut ops = Shape::draw(random).fill(random, |random, _, has_effect| {
+    let mut ops = HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
         if one_in(random, 2) {
-            return GrowingSetOp::Read(set.clone().into());
+            return GrowOnlySetOp::Read(set.clone().into());
         }
         let value = random.random_range(1..4);
         if has_effect && !set.contains(&value) {
             set.push(value);
             set.sort_unstable();
         }
-        GrowingSetOp::Add(value)
+        GrowOnlySetOp::Add(value)
     });
     if one_in(random, 2) {
         let at = random.random_range(0..ops.len());
-        if let GrowingSetOp::Read(found) = &mut ops[at].op {
+        if let GrowOnlySetOp::Read(found) = &mut ops[at].op {
             *found = (1..5).filter(|_| one_in(random, 2)).collect();
         }
     }
@@ -83,23 +85,23 @@ fn repeated(random: &mut Random) -> Vec<Timed<GrowingSetOp<u8>>> {
 }
 
 #[test]
-fn values_that_are_added_twice_agree_too() {
-    let set = GrowingSet::default();
-    let counts = compare(&set, repeated, judge);
-    let ways = [
+fn agrees_with_oracle_on_duplicate_adds() {
+    let set = GrowOnlySet::default();
+    let counts = compare_with_oracle(&set, generate_history_with_duplicates, check);
+    let expected = [
         "linearizable",
         "thin-air-read",
         "future-read",
         "stale-read",
         "long-fork",
     ];
-    assert_all_met(&counts, &ways);
+    assert_outcomes(&counts, &expected);
 }
 
 #[test]
-fn the_read_between_two_adds_is_part_of_the_proof() {
-    use GrowingSetOp::{Add, Read};
-    let timed = |call, ret, op| Timed { call, ret, op };
+fn witness_includes_read_between_two_adds() {
+    use GrowOnlySetOp::{Add, Read};
+    let timed = |call, ret, op| TimedOp { call, ret, op };
     let ops = [
         timed(1, 6, Read([].into())),
         timed(2, 3, Add(1)),
@@ -107,12 +109,15 @@ fn the_read_between_two_adds_is_part_of_the_proof() {
         timed(7, 10, Add(3)),
         timed(9, 11, Read([1, 3].into())),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("1 was added before 3, and a read has 3 alone");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("1 was added before 3, but a read returned only 3");
     };
-    assert_eq!(witness.proof, ops[1..4]);
-    // An indeterminate read proves nothing.
+    assert_eq!(witness.subhistory, ops[1..4]);
+    // An indeterminate read has no result, so it cannot cause a violation.
     let mut ops = ops.to_vec();
     ops[2].ret = NEVER;
-    assert!(matches!(judge(&ops, false), Some(Ruling::Linearizable(_))));
+    assert!(matches!(
+        check(&ops, false),
+        Some(FastPathResult::Linearizable(_))
+    ));
 }

@@ -1,23 +1,25 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the last-writer-wins fast path against a brute-force linearizability check, and verifies
+//! its witnesses.
 
 use rand::RngExt;
 
 use super::*;
-use crate::model::{LastWriter, Model};
-use crate::oracle::{Random, Shape, one_in, pick};
-use crate::rules::agreement::{assert_all_met, compare};
+use crate::model::{LwwModel, Model};
+use crate::oracle::{HistoryShape, SeededRng, choose, one_in};
+use crate::rules::agreement::{assert_outcomes, compare_with_oracle};
 
-/// Few versions, some of them written twice. Some results are wrong.
-fn history(random: &mut Random) -> Vec<Timed<Op<u8>>> {
-    let register = LastWriter::default();
-    let mut held = None;
-    let mut ops = Shape::draw(random).fill(random, |random, _, has_effect| {
+/// Generates a history over a few versions, which may be written repeatedly. One read may be
+/// corrupted.
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<Op<u8>>> {
+    let register = LwwModel::default();
+    let mut state = None;
+    let mut ops = HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
         if one_in(random, 2) {
-            return VersionedOp::Read(held);
+            return VersionedOp::Read(state);
         }
         let write = VersionedOp::Write((random.random_range(0..4), random.random_range(0..2)));
         if has_effect {
-            held = pick(random, &register.step(&held, &write))
+            state = choose(random, &register.step(&state, &write))
                 .copied()
                 .flatten();
         }
@@ -34,41 +36,41 @@ fn history(random: &mut Random) -> Vec<Timed<Op<u8>>> {
 }
 
 #[test]
-fn versions_agree_with_the_definition() {
-    let register = LastWriter::default();
-    let counts = compare(&register, history, judge);
-    let ways = [
+fn agrees_with_oracle() {
+    let register = LwwModel::default();
+    let counts = compare_with_oracle(&register, generate_history, check);
+    let expected = [
         "left to the search",
         "linearizable",
         "thin-air-read",
         "future-read",
         "stale-read",
     ];
-    assert_all_met(&counts, &ways);
+    assert_outcomes(&counts, &expected);
 }
 
 #[test]
-fn a_version_that_was_written_late_counts_from_there() {
+fn read_of_version_written_after_newer_one_is_stale() {
     use VersionedOp::{Read, Write};
-    let timed = |call, ret, op| Timed { call, ret, op };
+    let timed = |call, ret, op| TimedOp { call, ret, op };
     let ops = [
         timed(0, 5, Read(Some((3, 1)))),
         timed(1, 2, Write((5, 2))),
         timed(3, 4, Write((3, 1))),
         timed(6, 7, Write((4, 3))),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("5 was there before 3 was written");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("timestamp 5 was stored before timestamp 3 was written");
     };
     assert_eq!(
         (witness.kind, witness.ops),
-        (Kind::StaleRead, vec![0, 1, 2])
+        (AnomalyKind::StaleRead, vec![0, 1, 2])
     );
-    assert_eq!(witness.proof, ops[..3]);
+    assert_eq!(witness.subhistory, ops[..3]);
 }
 
 #[test]
-fn the_write_of_what_was_read_belongs_to_the_proof() {
+fn witness_includes_write_of_read_version() {
     use VersionedOp::{Read, Write};
     let ops = [
         Write((3, 1)),
@@ -76,15 +78,18 @@ fn the_write_of_what_was_read_belongs_to_the_proof() {
         Read(Some((3, 1))),
         Write((6, 3)),
     ];
-    let timed = |(at, op): (u32, _)| Timed {
+    let timed = |(at, op): (u32, _)| TimedOp {
         call: 2 * at,
         ret: 2 * at + 1,
         op,
     };
-    let ops: Vec<Timed<_>> = (0..).zip(ops).map(timed).collect();
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("5 was there before");
+    let ops: Vec<TimedOp<_>> = (0..).zip(ops).map(timed).collect();
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("timestamp 5 was stored before the read of timestamp 3");
     };
-    assert_eq!((witness.kind, witness.ops), (Kind::StaleRead, vec![2, 1]));
-    assert_eq!(witness.proof, ops[..3]);
+    assert_eq!(
+        (witness.kind, witness.ops),
+        (AnomalyKind::StaleRead, vec![2, 1])
+    );
+    assert_eq!(witness.subhistory, ops[..3]);
 }

@@ -1,14 +1,16 @@
-//! Locks: mutexes and semaphores, with fencing tokens.
+//! Fast path for mutexes and semaphores, with optional fencing tokens.
 //!
-//! A permit is certainly held from the completion of its acquisition to the invocation of its
-//! release. No more permits are held at any moment than exist. This is sufficient: every
-//! acquisition can take effect just before its completion, every release just after its invocation.
-//! Acquisitions with fencing tokens take effect in the order of their tokens: just before the first
-//! completion of those with the same token or a greater one.
+//! A permit is definitely held from the completion of its acquisition to the invocation of its
+//! release. At no time may more permits be held than exist. This condition is also sufficient,
+//! because every acquisition can take effect just before its completion and every release just
+//! after its invocation.
 //!
-//! Zones are those of Gibbons and Korach, *Testing shared memories* (SIAM Journal on Computing,
-//! 1997); permits and tokens are ours. Exact, with indeterminate operations too; takes `O(n log n)`
-//! time and `O(n)` memory for n operations.
+//! Acquisitions with fencing tokens must take effect in token order. Each is linearized just before
+//! the earliest completion of any acquisition with an equal or greater token.
+//!
+//! The intervals are the zones of Gibbons and Korach, *Testing shared memories* (SIAM Journal on
+//! Computing, 1997), extended here to permits and tokens. The result is exact, even with
+//! indeterminate operations. Takes `O(n log n)` time and `O(n)` memory for n operations.
 
 mod holds;
 #[cfg(test)]
@@ -17,37 +19,40 @@ mod tests;
 use std::hash::Hash;
 
 use super::linearization_points::LinearizationPoints;
-use super::{Kind, Ruling, Witness};
+use super::{AnomalyKind, FastPathResult, Witness};
 use crate::model::{Lock, LockOp};
-use crate::timed::{NEVER, Timed};
-use holds::{Hold, holds};
+use crate::timed::{NEVER, TimedOp};
+use holds::{Hold, collect_holds};
 
-/// Judges operations sorted by invocation. Returns `None`, which leaves them to the search, when a
-/// process had two pending operations or continued after an indeterminate one, or when an
-/// indeterminate acquisition has a token.
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a process had two pending
+/// operations, a process continued after an indeterminate operation, or an indeterminate
+/// acquisition has a token.
 #[must_use]
-pub(crate) fn judge<P: Copy + Eq + Hash>(
+pub(crate) fn check<P: Copy + Eq + Hash>(
     lock: &Lock<P>,
-    ops: &[Timed<LockOp<P>>],
+    ops: &[TimedOp<LockOp<P>>],
     with_order: bool,
-) -> Option<Ruling<LockOp<P>>> {
-    let decided = holds(ops)?.and_then(|mut holds| {
-        at_once(&holds, lock.permits)?;
-        if in_order_of_tokens(&mut holds)? {
-            at_once(&holds, lock.permits)?;
+) -> Option<FastPathResult<LockOp<P>>> {
+    let result = collect_holds(ops)?.and_then(|mut holds| {
+        check_permit_limit(&holds, lock.permits)?;
+        if order_by_token(&mut holds)? {
+            check_permit_limit(&holds, lock.permits)?;
         }
         Ok(holds)
     });
-    Some(match decided {
-        Err(contradiction) => Ruling::Impossible(contradiction.witness(ops)),
-        Ok(holds) if with_order => Ruling::Linearizable(linearization(&holds)),
-        Ok(_) => Ruling::Linearizable(Vec::new()),
+    Some(match result {
+        Err(contradiction) => FastPathResult::NotLinearizable(contradiction.to_witness(ops)),
+        Ok(holds) if with_order => FastPathResult::Linearizable(linearize(&holds)),
+        Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
 }
 
-/// Why there is no linearization.
+/// The reason why a lock history is not linearizable.
 struct Contradiction {
-    kind: Kind,
+    kind: AnomalyKind,
     /// The conflicting holds.
     holds: Vec<Hold>,
     /// A release of a permit that was not held.
@@ -55,54 +60,55 @@ struct Contradiction {
 }
 
 impl Contradiction {
-    fn witness<P: Copy>(&self, ops: &[Timed<LockOp<P>>]) -> Witness<LockOp<P>> {
+    fn to_witness<P: Copy>(&self, ops: &[TimedOp<LockOp<P>>]) -> Witness<LockOp<P>> {
         let held = self.holds.iter();
-        let mut concerned: Vec<u32> = held.flat_map(Hold::ops).chain(self.release).collect();
-        concerned.sort_unstable();
-        concerned.dedup();
+        let mut involved: Vec<u32> = held.flat_map(Hold::ops).chain(self.release).collect();
+        involved.sort_unstable();
+        involved.dedup();
         Witness {
             kind: self.kind,
-            proof: concerned.iter().map(|op| ops[*op as usize]).collect(),
-            ops: concerned,
+            subhistory: involved.iter().map(|op| ops[*op as usize]).collect(),
+            ops: involved,
         }
     }
 }
 
-/// Orders acquisitions by their fencing tokens. Returns whether there are any.
-fn in_order_of_tokens(holds: &mut [Hold]) -> Result<bool, Contradiction> {
+/// Moves the start of each hold earlier where token order requires it. Returns whether any hold has
+/// a fencing token.
+fn order_by_token(holds: &mut [Hold]) -> Result<bool, Contradiction> {
     let has_token = |at: &usize| holds[*at].token.is_some();
     let mut by_token: Vec<usize> = (0..holds.len()).filter(has_token).collect();
     by_token.sort_unstable_by_key(|at| holds[*at].token);
-    let backwards = |one: &Hold, other: &Hold| Contradiction {
-        kind: Kind::TokenBackwards,
+    let token_violation = |one: &Hold, other: &Hold| Contradiction {
+        kind: AnomalyKind::NonMonotonicToken,
         holds: vec![*one, *other],
         release: None,
     };
     for pair in by_token.windows(2) {
         let [one, other] = [pair[0], pair[1]].map(|at| &holds[at]);
         if one.token == other.token {
-            return Err(backwards(one, other));
+            return Err(token_violation(one, other));
         }
     }
-    // The hold that was acquired first, of those with this token or a greater one.
+    // The hold with the earliest completed acquisition among those with an equal or greater token.
     let mut first: Option<Hold> = None;
-    for (place, at) in by_token.iter().enumerate().rev() {
+    for (rank, at) in by_token.iter().enumerate().rev() {
         let hold = &mut holds[*at];
-        hold.place = place + 1;
+        hold.token_rank = rank + 1;
         if first.is_none_or(|first| hold.from < first.from) {
             first = Some(*hold);
         }
         let Some(first) = first else { continue };
         if first.from < hold.call {
-            return Err(backwards(hold, &first));
+            return Err(token_violation(hold, &first));
         }
-        (hold.from, hold.before) = (first.from, Some((first.acquire, first.release)));
+        (hold.from, hold.bounded_by) = (first.from, Some((first.acquire, first.release)));
     }
     Ok(!by_token.is_empty())
 }
 
-/// Checks that no more permits are held at any moment than exist.
-fn at_once(holds: &[Hold], permits: u32) -> Result<(), Contradiction> {
+/// Checks that at most `permits` holds overlap at any time.
+fn check_permit_limit(holds: &[Hold], permits: u32) -> Result<(), Contradiction> {
     let mut changes: Vec<(u32, bool)> = Vec::with_capacity(2 * holds.len());
     for hold in holds {
         changes.push((hold.from, true));
@@ -117,14 +123,14 @@ fn at_once(holds: &[Hold], permits: u32) -> Result<(), Contradiction> {
         }
         held += 1;
         if held > permits {
-            let now = |hold: &&Hold| (hold.from..hold.until).contains(&position);
-            let together = holds.iter().filter(now).take(held as usize).copied();
-            let holds: Vec<Hold> = together.collect();
-            let has_moved = |hold: &Hold| hold.before.is_some_and(|(by, _)| by != hold.acquire);
+            let is_active = |hold: &&Hold| (hold.from..hold.until).contains(&position);
+            let overlapping = holds.iter().filter(is_active).take(held as usize).copied();
+            let holds: Vec<Hold> = overlapping.collect();
+            let has_moved = |hold: &Hold| hold.bounded_by.is_some_and(|(by, _)| by != hold.acquire);
             let kind = if holds.iter().any(has_moved) {
-                Kind::TokenBackwards
+                AnomalyKind::NonMonotonicToken
             } else {
-                Kind::TooManyHolders
+                AnomalyKind::TooManyHolders
             };
             let release = None;
             return Err(Contradiction {
@@ -137,14 +143,15 @@ fn at_once(holds: &[Hold], permits: u32) -> Result<(), Contradiction> {
     Ok(())
 }
 
-/// Acquisitions take effect as late, and releases as early, as possible.
-fn linearization(holds: &[Hold]) -> Vec<u32> {
+/// Returns a linearization in which acquisitions take effect as late as possible and releases as
+/// early as possible.
+fn linearize(holds: &[Hold]) -> Vec<u32> {
     let mut points = LinearizationPoints::default();
     for hold in holds {
-        points.place(hold.from - 1, hold.place + 1, hold.acquire);
+        points.insert(hold.from - 1, hold.token_rank + 1, hold.acquire);
         if let Some(release) = hold.release {
-            points.place(hold.until, 0, release);
+            points.insert(hold.until, 0, release);
         }
     }
-    points.order()
+    points.into_order()
 }

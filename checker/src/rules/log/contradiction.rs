@@ -1,35 +1,35 @@
-//! Contradictions between operations on a log.
+//! The ways in which operations on a log can contradict each other.
 
-use crate::rules::Kind;
+use crate::rules::AnomalyKind;
 
-/// Why there is no linearization.
+/// The reason why a log history is not linearizable. Operations are identified by index.
 pub(super) enum Contradiction {
-    /// A value was read that was never appended.
-    ThinAir { by: u32 },
-    /// More values precede one than were ever appended.
-    TooFar { by: u32 },
+    /// Operation `by` observed a value that was never appended.
+    ThinAirRead { by: u32 },
+    /// Operation `by` observed an offset that is not less than the total number of appends.
+    OffsetOutOfRange { by: u32 },
     /// Two reads have different values at the same offset.
-    Fork { reads: [u32; 2], appends: [u32; 2] },
-    /// Two values have one offset, according to `by`.
-    SamePlace { appends: [u32; 2], by: [u32; 2] },
-    /// A value has two offsets, according to `by`. `other` is the value at the second one, if
-    /// known, and the operation that observed it.
-    TwoPlaces {
+    LongFork { reads: [u32; 2], appends: [u32; 2] },
+    /// The operations `by` observed two different values at the same offset.
+    DuplicateOffset { appends: [u32; 2], by: [u32; 2] },
+    /// The operations `by` observed one value at two different offsets. `other` is the append
+    /// already known to occupy the second offset, if any, and the operation that observed it there.
+    InconsistentOffsets {
         append: u32,
-        places: [u32; 2],
+        offsets: [u32; 2],
         by: [u32; 2],
         other: Option<(u32, u32)>,
     },
-    /// Operations are in the wrong order, or leave no offset for a value, or no value for an
-    /// offset.
-    Backwards {
-        kind: Kind,
+    /// The log order conflicts with real-time order. This includes an append that fits no offset
+    /// and an offset that no append can fill.
+    OrderViolation {
+        kind: AnomalyKind,
         ops: Vec<u32>,
-        /// The appends of the values that matter, in log order.
+        /// The appends of the values to keep in the witness, in log order.
         kept: Vec<u32>,
-        /// Offset among them for polls that found nothing.
-        missed: u32,
-        /// Offsets among them, by the operation that observed them.
-        places: Vec<(u32, u32)>,
+        /// The offset, relative to `kept`, to assign to empty polls.
+        empty_poll_offset: u32,
+        /// Pairs of an operation and the offset that it observed, relative to `kept`.
+        offsets: Vec<(u32, u32)>,
     },
 }

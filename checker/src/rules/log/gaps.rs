@@ -1,136 +1,152 @@
-//! Values at offsets that no operation observed.
+//! Assigns appends to gaps, the log offsets that no operation observed.
 
 use super::contradiction::Contradiction;
-use super::limits::Limits;
-use super::places::{NONE, Places};
+use super::limits::AppendBounds;
+use super::places::{NONE, OffsetMap};
 use crate::model::LogOp;
-use crate::rules::Kind;
-use crate::rules::slots::{self, Row, Stuck};
-use crate::timed::Timed;
+use crate::rules::AnomalyKind;
+use crate::rules::slots::{self, SlotAssignment, SlotError};
+use crate::timed::TimedOp;
 
-/// Assigns values without a known offset to offsets without a known value. Other completed appends
-/// follow at the end.
+/// Assigns appends with an unknown offset to offsets with an unknown value. The remaining completed
+/// appends go at the end of the log.
+///
+/// Fails if no assignment satisfies `bounds`.
 pub(super) fn fill<V>(
-    ops: &[Timed<LogOp<V>>],
-    places: &mut Places,
-    limits: &Limits,
+    ops: &[TimedOp<LogOp<V>>],
+    offsets: &mut OffsetMap,
+    bounds: &AppendBounds,
 ) -> Result<(), Contradiction> {
-    let all = 0..places.appends.len();
-    let gaps: Vec<usize> = all.filter(|place| places.appends[*place] == NONE).collect();
+    let all = 0..offsets.appends.len();
+    let gaps: Vec<usize> = all
+        .filter(|offset| offsets.appends[*offset] == NONE)
+        .collect();
     let times = gaps
         .iter()
-        .map(|place| (limits.earliest[*place].0, limits.latest[*place].0));
+        .map(|offset| (bounds.earliest[*offset].0, bounds.latest[*offset].0));
     let times: Vec<(u32, u32)> = times.collect();
-    let needed = gaps.partition_point(|place| *place < places.observed_by.len());
-    let Row { ops: filled, stuck } = slots::fill(ops, &places.unplaced(ops), &times, needed);
-    if let Some(stuck) = stuck {
-        let gaps = Gaps {
+    let needed = gaps.partition_point(|offset| *offset < offsets.observed_by.len());
+    let SlotAssignment {
+        ops: filled,
+        failure,
+    } = slots::fill(ops, &offsets.unassigned_appends(ops), &times, needed);
+    if let Some(failure) = failure {
+        let gaps = PartialFill {
             ops,
-            places,
-            limits,
+            offsets,
+            bounds,
             gaps,
             filled,
         };
-        return Err(match stuck {
-            Stuck::Nothing => gaps.no_value(),
-            Stuck::TooLate { op, full } => gaps.no_place(op, full),
+        return Err(match failure {
+            SlotError::NoCandidate => gaps.explain_unfilled_gap(),
+            SlotError::DeadlineMissed { op, full } => gaps.explain_unassigned_append(op, full),
         });
     }
-    for (place, append) in gaps.iter().zip(&filled) {
-        places.fill(*place, *append);
+    for (offset, append) in gaps.iter().zip(&filled) {
+        offsets.assign(*offset, *append);
     }
     if let Some(end) = gaps.get(filled.len()) {
-        places.appends.truncate(*end);
+        offsets.appends.truncate(*end);
     }
     Ok(())
 }
 
-/// Offsets that no operation observed, of which only the first ones can be filled.
-struct Gaps<'a, V> {
-    ops: &'a [Timed<LogOp<V>>],
-    places: &'a Places,
-    limits: &'a Limits,
+/// A partial assignment of appends to gaps, used to explain why the next gap cannot be filled.
+struct PartialFill<'a, V> {
+    ops: &'a [TimedOp<LogOp<V>>],
+    offsets: &'a OffsetMap,
+    bounds: &'a AppendBounds,
     gaps: Vec<usize>,
-    /// The appends at the first ones.
+    /// The appends assigned to the leading gaps.
     filled: Vec<u32>,
 }
 
-impl<V> Gaps<'_, V> {
-    /// The append of the value that an operation observed. `None` if it found none.
-    fn shown_by(&self, op: u32) -> Option<u32> {
+impl<V> PartialFill<'_, V> {
+    /// Returns the append whose offset `op` revealed. Returns `None` for empty polls and for reads
+    /// of the whole log.
+    fn observed_append(&self, op: u32) -> Option<u32> {
         match &self.ops[op as usize].op {
             LogOp::Append { .. } => Some(op),
-            LogOp::Poll { offset, found } => found
+            LogOp::Poll {
+                offset,
+                value: found,
+            } => found
                 .as_ref()
-                .map(|_| self.places.appends[*offset as usize]),
+                .map(|_| self.offsets.appends[*offset as usize]),
             LogOp::Read(_) => None,
         }
     }
 
-    /// An operation, the append of the value that it observed, and the operation that observed its
-    /// offset, each with that offset among the values that are kept.
-    fn observers(&self, op: u32, place: usize) -> Vec<(u32, u32)> {
-        let append = self.shown_by(op);
-        let observed_by = append.map(|append| self.places.observed_by[self.places.of(append)]);
+    /// Returns `op`, the append that it observed, and the operation that revealed that append's
+    /// offset. Each is paired with `offset`, which is relative to the values kept in the witness.
+    fn observers(&self, op: u32, offset: usize) -> Vec<(u32, u32)> {
+        let append = self.observed_append(op);
+        let observed_by =
+            append.map(|append| self.offsets.observed_by[self.offsets.offset(append)]);
         let mut observers: Vec<u32> = [observed_by, Some(op), append]
             .into_iter()
             .flatten()
             .collect();
         observers.dedup();
-        observers.into_iter().map(|op| (op, place as u32)).collect()
+        observers
+            .into_iter()
+            .map(|op| (op, offset as u32))
+            .collect()
     }
 
-    /// More values precede one than appends had been invoked when it was present.
-    fn no_value(&self) -> Contradiction {
-        let (_, early) = self.limits.latest[self.gaps[self.filled.len()]];
-        let shown = self.shown_by(early);
-        let place = shown.map_or(0, |append| self.places.of(append));
-        let before = self.gaps.partition_point(|gap| *gap < place);
-        let places = self.observers(early, before);
-        Contradiction::Backwards {
-            kind: Kind::TooFar,
-            ops: places.iter().map(|(op, _)| *op).collect(),
-            kept: self.filled.iter().copied().chain(shown).collect(),
-            missed: 0,
-            places,
+    /// Explains a gap that no append can fill: a value was observed at an offset before enough
+    /// appends had been invoked to fill the earlier offsets.
+    fn explain_unfilled_gap(&self) -> Contradiction {
+        let (_, early) = self.bounds.latest[self.gaps[self.filled.len()]];
+        let observed = self.observed_append(early);
+        let offset = observed.map_or(0, |append| self.offsets.offset(append));
+        let before = self.gaps.partition_point(|gap| *gap < offset);
+        let offsets = self.observers(early, before);
+        Contradiction::OrderViolation {
+            kind: AnomalyKind::OffsetOutOfRange,
+            ops: offsets.iter().map(|(op, _)| *op).collect(),
+            kept: self.filled.iter().copied().chain(observed).collect(),
+            empty_poll_offset: 0,
+            offsets,
         }
     }
 
-    /// Too many appends precede a value at a known offset, or an operation that found nothing
-    /// there, for the offsets before it.
-    fn no_place(&self, append: u32, full: usize) -> Contradiction {
-        let (_, late) = self.limits.earliest[self.gaps[self.filled.len()]];
+    /// Explains an append that fits no gap: more appends must precede an observed value or an empty
+    /// poll than there are earlier offsets. The first `full` gaps are unavailable to `append`.
+    fn explain_unassigned_append(&self, append: u32, full: usize) -> Contradiction {
+        let (_, late) = self.bounds.earliest[self.gaps[self.filled.len()]];
         let (first, others) = self.filled.split_at(full);
         let mut kept = first.to_vec();
-        let mut places = Vec::new();
+        let mut offsets = Vec::new();
         if let Some(last) = full.checked_sub(1) {
-            // All others follow a value that was present before they were invoked.
-            let (_, early) = self.limits.latest[self.gaps[last]];
-            places = self.observers(early, full);
-            kept.extend(self.shown_by(early));
+            // The other appends were invoked after this value was observed, so they must follow it.
+            let (_, early) = self.bounds.latest[self.gaps[last]];
+            offsets = self.observers(early, full);
+            kept.extend(self.observed_append(early));
         }
         kept.extend(others);
         kept.push(append);
         let before = self.filled.len() + usize::from(full > 0);
-        let shown = self.shown_by(late);
+        let observed = self.observed_append(late);
         let mut ops = vec![append, late];
         ops.extend(others);
-        if shown.is_some() {
-            places.extend(self.observers(late, before));
-            kept.extend(shown);
+        if observed.is_some() {
+            offsets.extend(self.observers(late, before));
+            kept.extend(observed);
         }
-        ops.extend(places.iter().map(|(op, _)| *op));
-        let kind = match shown {
-            None => Kind::MissedValue,
-            Some(_) if self.filled.is_empty() => Kind::OutOfOrder,
-            Some(_) => Kind::LostValue,
+        ops.extend(offsets.iter().map(|(op, _)| *op));
+        let kind = match observed {
+            None => AnomalyKind::MissedValue,
+            Some(_) if self.filled.is_empty() => AnomalyKind::OutOfOrder,
+            Some(_) => AnomalyKind::LostValue,
         };
-        Contradiction::Backwards {
+        Contradiction::OrderViolation {
             kind,
             ops,
             kept,
-            missed: before as u32,
-            places,
+            empty_poll_offset: before as u32,
+            offsets,
         }
     }
 }

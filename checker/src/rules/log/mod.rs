@@ -1,19 +1,22 @@
-//! Logs with distinct values: append, read of the whole log, poll at an offset.
+//! Fast path for logs of distinct values, with appends, reads of the whole log, and polls at an
+//! offset.
 //!
-//! Offsets of values are known from the longest list that was read, from results of appends, and
-//! from polls. All other lists are prefixes of the longest. An operation that observed a value
-//! follows the appends of it and of all values before it; one that missed it precedes the appends
-//! of it and of all values after it. With its own invocation and completion this bounds each
-//! append, and no completion at a later offset precedes an invocation at an earlier one.
+//! The offsets of values are inferred from the longest read, the results of appends, and polls.
+//! Every other read must be a prefix of the longest one. An operation that observed a value follows
+//! the appends of that value and of all earlier values. An operation that missed a value precedes
+//! the appends of that value and of all later values. Together with an append's own invocation and
+//! completion, these constraints bound its linearization point. The upper bound at an offset must
+//! not precede the lower bound at any earlier offset.
 //!
-//! Offsets that no operation observed, up to the last known one, hold values of other appends,
-//! perhaps indeterminate ones. The remaining completed appends follow. The intervals for the
-//! appends are ordered like their offsets. So each offset gets, of the appends invoked by then, the
-//! one that completed first (Glover, *Maximum matching in a convex bipartite graph*, 1967).
+//! Unobserved offsets below the last known one must be filled by the other appends, including
+//! indeterminate ones. The remaining completed appends go at the end of the log. The bounds
+//! increase with the offset, so a greedy matching is optimal. Each offset gets the append that
+//! completed first among those invoked in time (Glover, *Maximum matching in a convex bipartite
+//! graph*, 1967).
 //!
-//! These are the rules of list-append for one key (Kingsbury and Alvaro, *Elle*, VLDB 2020) with
-//! real-time order. Exact; takes time in proportion to all that was read, and `O(n log n)` for n
-//! operations.
+//! This is the list-append analysis of Kingsbury and Alvaro, *Elle* (VLDB 2020), for one key and
+//! with real-time order. The result is exact. Takes `O(n log n)` time for n operations, plus time
+//! linear in the total length of all reads.
 
 mod contradiction;
 mod gaps;
@@ -25,51 +28,57 @@ mod tests;
 
 use std::hash::Hash;
 
-use super::Ruling;
+use super::FastPathResult;
 use super::linearization_points::LinearizationPoints;
 use crate::model::LogOp;
-use crate::timed::{NEVER, Timed};
+use crate::timed::{NEVER, TimedOp};
 use contradiction::Contradiction;
-use limits::Limits;
-use places::Places;
+use limits::AppendBounds;
+use places::OffsetMap;
 
-/// Judges operations sorted by invocation. Returns `None`, which leaves them to the search, when a
-/// value was appended twice, or an indeterminate append has an offset.
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a value was appended twice or an
+/// indeterminate append has an offset.
 #[must_use]
-pub(crate) fn judge<V: Copy + Eq + Hash>(
-    ops: &[Timed<LogOp<V>>],
+pub(crate) fn check<V: Copy + Eq + Hash>(
+    ops: &[TimedOp<LogOp<V>>],
     with_order: bool,
-) -> Option<Ruling<LogOp<V>>> {
-    let decided = Places::collect(ops)?.and_then(|mut places| {
-        let limits = Limits::new(ops, &places);
-        if let Some((late, early)) = limits.backwards() {
-            return Err(Contradiction::backwards(ops, &places, late, early));
+) -> Option<FastPathResult<LogOp<V>>> {
+    let result = OffsetMap::from_ops(ops)?.and_then(|mut offsets| {
+        let bounds = AppendBounds::new(ops, &offsets);
+        if let Some((late, early)) = bounds.find_inversion() {
+            return Err(Contradiction::from_inversion(ops, &offsets, late, early));
         }
-        gaps::fill(ops, &mut places, &limits)?;
-        Ok(places)
+        gaps::fill(ops, &mut offsets, &bounds)?;
+        Ok(offsets)
     });
-    Some(match decided {
-        Err(contradiction) => Ruling::Impossible(contradiction.witness(ops)),
-        Ok(places) if with_order => Ruling::Linearizable(linearization(ops, &places)),
-        Ok(_) => Ruling::Linearizable(Vec::new()),
+    Some(match result {
+        Err(contradiction) => FastPathResult::NotLinearizable(contradiction.to_witness(ops)),
+        Ok(offsets) if with_order => FastPathResult::Linearizable(linearize(ops, &offsets)),
+        Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
 }
 
-/// All operations take effect as early as possible.
-fn linearization<V>(ops: &[Timed<LogOp<V>>], places: &Places) -> Vec<u32> {
-    let earliest = Limits::new(ops, places).earliest;
+/// Returns a linearization in which every operation takes effect as early as possible.
+fn linearize<V>(ops: &[TimedOp<LogOp<V>>], offsets: &OffsetMap) -> Vec<u32> {
+    let earliest = AppendBounds::new(ops, offsets).earliest;
     let mut points = LinearizationPoints::default();
-    for (place, append) in places.appends.iter().enumerate() {
-        points.place(earliest[place].0, 2 * place + 1, *append);
+    for (offset, append) in offsets.appends.iter().enumerate() {
+        points.insert(earliest[offset].0, 2 * offset + 1, *append);
     }
     for (id, timed) in (0..).zip(ops).filter(|(_, timed)| timed.ret != NEVER) {
         let seen = match &timed.op {
             LogOp::Append { .. } => continue,
             LogOp::Read(found) => found.len(),
-            LogOp::Poll { offset, found } => found.as_ref().map_or(0, |_| *offset as usize + 1),
+            LogOp::Poll {
+                offset,
+                value: found,
+            } => found.as_ref().map_or(0, |_| *offset as usize + 1),
         };
         let after = seen.checked_sub(1).map_or(0, |last| earliest[last].0);
-        points.place(timed.call.max(after), 2 * seen, id);
+        points.insert(timed.call.max(after), 2 * seen, id);
     }
-    points.order()
+    points.into_order()
 }

@@ -1,21 +1,22 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the log fast path against a brute-force linearizability check, and verifies its witnesses.
 
 use rand::RngExt;
 
 use super::*;
 use crate::model::Log;
-use crate::oracle::{Random, Shape, is_linearizable, one_in};
-use crate::rules::Kind;
-use crate::rules::agreement::{assert_all_met, compare};
+use crate::oracle::{HistoryShape, SeededRng, is_linearizable, one_in};
+use crate::rules::AnomalyKind;
+use crate::rules::agreement::{assert_outcomes, compare_with_oracle};
 
 type Op = LogOp<u8>;
 
-/// Appends return their offsets mostly, or never. Some results are wrong.
-fn history(random: &mut Random) -> Vec<Timed<Op>> {
+/// Generates a history in which either most appends return their offset or none do. One result may
+/// be corrupted.
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<Op>> {
     let (mut log, mut appended) = (Vec::new(), 0);
     let has_offsets = one_in(random, 2);
-    let shape = Shape::draw(random).with_many_indeterminate(random);
-    let mut ops = shape.fill(random, |random, is_known, has_effect| {
+    let shape = HistoryShape::generate(random).with_many_indeterminate(random);
+    let mut ops = shape.build_history(random, |random, is_known, has_effect| {
         match random.random_range(0..6) {
             0..3 => {
                 appended += 1;
@@ -30,7 +31,10 @@ fn history(random: &mut Random) -> Vec<Timed<Op>> {
                 let offset = random.random_range(0..=log.len());
                 let found = log.get(offset).copied();
                 let offset = offset as u32;
-                LogOp::Poll { offset, found }
+                LogOp::Poll {
+                    offset,
+                    value: found,
+                }
             }
         }
     });
@@ -45,7 +49,10 @@ fn history(random: &mut Random) -> Vec<Timed<Op>> {
                 let values = (0..count).map(|_| random.random_range(1..=appended + 1));
                 *found = values.collect();
             }
-            LogOp::Poll { offset, found } => {
+            LogOp::Poll {
+                offset,
+                value: found,
+            } => {
                 *offset = random.random_range(0..=u32::from(appended));
                 let value = random.random_range(0..=appended + 1);
                 *found = (value > 0).then_some(value);
@@ -56,9 +63,9 @@ fn history(random: &mut Random) -> Vec<Timed<Op>> {
 }
 
 #[test]
-fn logs_agree_with_the_definition() {
-    let counts = compare(&Log::default(), history, judge);
-    assert_all_met(
+fn agrees_with_oracle() {
+    let counts = compare_with_oracle(&Log::default(), generate_history, check);
+    assert_outcomes(
         &counts,
         &[
             "linearizable",
@@ -76,47 +83,50 @@ fn logs_agree_with_the_definition() {
 }
 
 #[test]
-fn an_append_that_was_answered_is_not_read_later() {
-    let timed = |call, ret, op| Timed { call, ret, op };
+fn detects_acknowledged_append_missing_from_read() {
+    let timed = |call, ret, op| TimedOp { call, ret, op };
     let append = |value, offset| LogOp::Append { value, offset };
     let ops = [
         timed(0, 1, append(7, Some(0))),
         timed(2, 3, append(8, Some(1))),
         timed(4, 5, LogOp::Read(Box::new([7]))),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("8 is missing");
     };
     assert_eq!(
         (witness.kind, &witness.ops[..]),
-        (Kind::MissedValue, &[1, 2][..])
+        (AnomalyKind::MissedValue, &[1, 2][..])
     );
     let missing = timed(4, 5, LogOp::Read(Box::new([])));
-    assert_eq!(witness.proof, [timed(2, 3, append(8, Some(0))), missing]);
+    assert_eq!(
+        witness.subhistory,
+        [timed(2, 3, append(8, Some(0))), missing]
+    );
 }
 
 #[test]
-fn a_value_at_two_places_is_impossible_with_what_stands_at_the_second() {
-    let timed = |call, ret, op| Timed { call, ret, op };
+fn witness_for_value_at_two_offsets_is_not_linearizable() {
+    let timed = |call, ret, op| TimedOp { call, ret, op };
     let append = |value, offset| LogOp::Append {
         value,
         offset: Some(offset),
     };
     let poll = LogOp::Poll {
         offset: 0,
-        found: Some(8),
+        value: Some(8),
     };
     let ops = [
         timed(0, 3, append(7, 0)),
         timed(1, 2, append(8, 1)),
         timed(4, 5, poll),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("8 stands at 0 and at 1");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("8 was observed at offsets 0 and 1");
     };
-    assert_eq!(witness.kind, Kind::TwoPlaces);
+    assert_eq!(witness.kind, AnomalyKind::InconsistentOffsets);
     assert!(
-        !is_linearizable(&Log::default(), &witness.proof),
+        !is_linearizable(&Log::default(), &witness.subhistory),
         "{witness:?}"
     );
 }

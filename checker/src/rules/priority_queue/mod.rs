@@ -1,193 +1,203 @@
-//! Priority queues with distinct values: a take returns the greatest.
+//! Fast path for priority queues of distinct values, where a take returns the greatest value.
 //!
-//! A value is certainly present from the completion of its put to the invocation of its take. It
-//! can be taken only at a moment at which no greater value is certainly present. This is
-//! sufficient: other greater values can be put later or taken earlier, and lesser ones do not
-//! matter. So values are judged from the greatest to the least, and each then covers the interval
-//! in which it is certainly present.
+//! A value is definitely present from the completion of its put to the invocation of its take. It
+//! can be taken only when no greater value is definitely present. This condition is also
+//! sufficient, because the other greater values can be put later or taken earlier, and smaller
+//! values do not matter. The algorithm checks values in descending order and marks the interval in
+//! which each is definitely present as covered.
 //!
 //! Source: Lee and Mathur, *Efficient decrease-and-conquer linearizability monitoring* (OOPSLA
-//! 2025), who remove the least value first. Takes that find nothing and indeterminate operations
-//! are ours. Takes `O(n log n)` time and `O(n)` memory for n operations.
+//! 2025), who remove the smallest value first. This module adds empty takes and indeterminate
+//! operations. Takes `O(n log n)` time and `O(n)` memory for n operations.
 
 #[cfg(test)]
 mod tests;
 
 use std::hash::Hash;
 
-use super::container_rule::{Due, Input, Rule};
+use super::container_rule::{ContainerFastPath, ContainerInput, Deadline};
 use super::containers;
 use super::linearization_points::LinearizationPoints;
-use super::pairs::{Contradiction, Value};
+use super::pairs::{Contradiction, ValueOps};
 use super::segments::Segments;
-use super::soonest::Soonest;
-use super::{Kind, Ruling, empties};
+use super::soonest::SuffixMinTree;
+use super::{AnomalyKind, FastPathResult, empties};
 use crate::model::ContainerOp;
-use crate::timed::{NEVER, Timed};
+use crate::timed::{NEVER, TimedOp};
 
-/// Judges operations sorted by invocation. Returns `None`, which leaves them to the search, when a
-/// value was put twice, when an operation peeked, or when too much depends on which values
-/// indeterminate takes removed.
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a value was put twice, an
+/// operation is a peek, or the result depends on which values the indeterminate takes removed.
 #[must_use]
-pub(crate) fn judge<V: Copy + Ord + Hash>(
-    ops: &[Timed<ContainerOp<V>>],
+pub(crate) fn check<V: Copy + Ord + Hash>(
+    ops: &[TimedOp<ContainerOp<V>>],
     with_order: bool,
-) -> Option<Ruling<ContainerOp<V>>> {
-    containers::judge::<V, Greatest>(ops, with_order)
+) -> Option<FastPathResult<ContainerOp<V>>> {
+    containers::check::<V, PriorityQueue>(ops, with_order)
 }
 
-struct Greatest;
+struct PriorityQueue;
 
-impl<V: Copy + Ord> Rule<V> for Greatest {
-    fn decide(input: &Input<'_, V>) -> Result<Vec<u32>, Contradiction> {
-        let empty_at = empties::linearization_points(input.values, input.nothing, input.ops)?;
-        let values = greatest_first(input);
-        let values: Vec<Value> = values.iter().map(|at| input.values[*at as usize]).collect();
-        let taken = taken(&values)?;
+impl<V: Copy + Ord> ContainerFastPath<V> for PriorityQueue {
+    fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
+        let empty_at = empties::linearization_points(input.values, input.empty_takes, input.ops)?;
+        let values = descending_indices(input);
+        let values: Vec<ValueOps> = values.iter().map(|at| input.values[*at as usize]).collect();
+        let take_positions = earliest_take_positions(&values)?;
         Ok(if input.with_order {
-            linearization(input, &values, &taken, &empty_at)
+            linearize(input, &values, &take_positions, &empty_at)
         } else {
             Vec::new()
         })
     }
 
-    /// The deadline is the take of any lesser value that certainly took effect after the put, or
-    /// that completed after it.
-    fn due(input: &Input<'_, V>, certainly: bool) -> Vec<Due> {
-        let since = |value: &Value| match certainly {
-            true => earliest(value),
+    /// A lost value must be taken before any smaller value that is taken after the lost value's
+    /// put. A definite deadline counts only takes that must take effect after the put. Otherwise
+    /// every take that completes after the put counts.
+    fn deadlines(input: &ContainerInput<'_, V>, definite: bool) -> Vec<Deadline> {
+        let since = |value: &ValueOps| match definite {
+            true => earliest_take(value),
             false => value.take_ret,
         };
-        let mut lesser = Soonest::at(input.values.iter().map(since));
-        let mut due = Vec::new();
-        for at in greatest_first(input).into_iter().rev() {
+        let mut smaller = SuffixMinTree::new(input.values.iter().map(since));
+        let mut deadlines = Vec::new();
+        for at in descending_indices(input).into_iter().rev() {
             let value = &input.values[at as usize];
             if value.take.is_some() {
-                lesser.add(since(value), value.take_ret, at);
-            } else if let Some((before, other)) = lesser.from(value.put_ret) {
-                due.push(Due {
+                smaller.insert(since(value), value.take_ret, at);
+            } else if let Some((before, other)) = smaller.suffix_min(value.put_ret) {
+                deadlines.push(Deadline {
                     lost: at,
                     before,
                     other,
                 });
             }
         }
-        due
+        deadlines
     }
 
-    fn precedes(input: &Input<'_, V>, lost: &Value, other: &Value) -> bool {
-        value(input, other) < value(input, lost) && lost.put_ret <= earliest(other)
+    fn precedes(input: &ContainerInput<'_, V>, lost: &ValueOps, other: &ValueOps) -> bool {
+        value(input, other) < value(input, lost) && lost.put_ret <= earliest_take(other)
     }
 
-    fn passed(lost: &Value, other: &Value) -> Contradiction {
+    fn missed_deadline(lost: &ValueOps, other: &ValueOps) -> Contradiction {
         let ops = other.take.into_iter().chain([lost.put, other.put]);
-        (Kind::NotGreatest, ops.collect())
+        (AnomalyKind::PriorityViolation, ops.collect())
     }
 }
 
-/// The first position just after which a value can be taken.
-fn earliest(value: &Value) -> u32 {
+/// Returns the earliest position after which `value` can be taken.
+fn earliest_take(value: &ValueOps) -> u32 {
     value.put_call.max(value.take_call)
 }
 
-fn linearization<V>(
-    input: &Input<'_, V>,
-    values: &[Value],
-    taken: &[u32],
+fn linearize<V>(
+    input: &ContainerInput<'_, V>,
+    values: &[ValueOps],
+    take_positions: &[u32],
     empty_at: &[u32],
 ) -> Vec<u32> {
     let mut points = LinearizationPoints::default();
     let count = values.len();
-    for (place, (value, position)) in values.iter().zip(taken).enumerate() {
+    for (rank, (value, position)) in values.iter().zip(take_positions).enumerate() {
         let put_at = value.put_ret.saturating_sub(1).min(*position);
-        // At one position: takes from the greatest value to the least, takes that found nothing,
-        // puts.
-        let put_place = match value.take {
+        // At the same position, takes come first in descending order of value, then empty takes,
+        // then puts. A value that is put and taken at one position is put just before its take.
+        let put_rank = match value.take {
             Some(take) => {
-                points.place(*position, 2 * place + 1, take);
+                points.insert(*position, 2 * rank + 1, take);
                 if put_at == *position {
-                    2 * place
+                    2 * rank
                 } else {
                     2 * count + 1
                 }
             }
             None => 2 * count + 1,
         };
-        points.place(put_at, put_place, value.put);
+        points.insert(put_at, put_rank, value.put);
     }
-    for (find, position) in input.nothing.iter().zip(empty_at) {
-        points.place(*position, 2 * count, *find);
+    for (empty_take, position) in input.empty_takes.iter().zip(empty_at) {
+        points.insert(*position, 2 * count, *empty_take);
     }
-    points.order()
+    points.into_order()
 }
 
-fn value<V: Copy>(input: &Input<'_, V>, value: &Value) -> Option<V> {
+fn value<V: Copy>(input: &ContainerInput<'_, V>, value: &ValueOps) -> Option<V> {
     match input.ops[value.put as usize].op {
         ContainerOp::Put(value) => Some(value),
         _ => None,
     }
 }
 
-/// Indices of the values, from the greatest to the least.
-fn greatest_first<V: Copy + Ord>(input: &Input<'_, V>) -> Vec<u32> {
+/// Returns the indices of the values in descending order of value.
+fn descending_indices<V: Copy + Ord>(input: &ContainerInput<'_, V>) -> Vec<u32> {
     let values = (0..).zip(input.values);
-    let mut values: Vec<(Option<V>, u32)> = values.map(|(at, of)| (value(input, of), at)).collect();
+    let mut values: Vec<(Option<V>, u32)> =
+        values.map(|(at, pair)| (value(input, pair), at)).collect();
     values.sort_unstable_by_key(|(value, _)| std::cmp::Reverse(*value));
     values.into_iter().map(|(_, at)| at).collect()
 }
 
-/// The earliest linearization point of each take, just after this position. `NEVER` for values that
-/// were not taken.
-fn taken(values: &[Value]) -> Result<Vec<u32>, Contradiction> {
-    let stays = values.iter().filter(|value| value.stays());
-    let ends = stays.flat_map(|value| [value.put_ret, value.take_call]);
-    let segments = Segments::between(ends.collect());
-    let mut free = Free::new(segments.count());
-    let mut taken = Vec::with_capacity(values.len());
-    for (place, value) in values.iter().enumerate() {
+/// Returns, for each value, the earliest position after which its take can be linearized, or
+/// `NEVER` if it was not taken. `values` must be in descending order.
+fn earliest_take_positions(values: &[ValueOps]) -> Result<Vec<u32>, Contradiction> {
+    let present = values.iter().filter(|value| value.has_presence_interval());
+    let ends = present.flat_map(|value| [value.put_ret, value.take_call]);
+    let segments = Segments::from_boundaries(ends.collect());
+    let mut free = FreeSegments::new(segments.count());
+    let mut positions = Vec::with_capacity(values.len());
+    for (rank, value) in values.iter().enumerate() {
         let mut position = NEVER;
         if value.take.is_some() {
-            let earliest = earliest(value);
-            let segment = free.from(segments.at(earliest));
-            position = segments.first(segment).max(earliest);
+            let earliest = earliest_take(value);
+            let segment = free.next_free(segments.locate(earliest));
+            position = segments.first_position(segment).max(earliest);
             // An indeterminate take need not have removed this value.
             if position >= value.take_ret && value.take_ret != NEVER {
-                return Err(passed(&values[..place], value));
+                return Err(priority_violation(&values[..rank], value));
             }
         }
-        taken.push(position);
-        if value.stays() {
-            free.cover(segments.at(value.put_ret), segments.at(value.take_call));
+        positions.push(position);
+        if value.has_presence_interval() {
+            free.cover(
+                segments.locate(value.put_ret),
+                segments.locate(value.take_call),
+            );
         }
     }
-    Ok(taken)
+    Ok(positions)
 }
 
-/// A value that was taken although greater ones were certainly present.
-fn passed(greater: &[Value], value: &Value) -> Contradiction {
-    let chain = empties::stays(greater).free(earliest(value), value.take_ret);
-    let mut concerned: Vec<u32> = value.take.into_iter().collect();
+/// Returns the contradiction for a value that was taken while greater values were definitely
+/// present.
+fn priority_violation(greater: &[ValueOps], value: &ValueOps) -> Contradiction {
+    let chain =
+        empties::presence_intervals(greater).first_uncovered(earliest_take(value), value.take_ret);
+    let mut involved: Vec<u32> = value.take.into_iter().collect();
     for at in chain.err().unwrap_or_default() {
-        concerned.extend(greater[at as usize].ops());
+        involved.extend(greater[at as usize].ops());
     }
-    concerned.push(value.put);
-    (Kind::NotGreatest, concerned)
+    involved.push(value.put);
+    (AnomalyKind::PriorityViolation, involved)
 }
 
-/// Segments of time in which nothing is certainly there.
-struct Free {
-    /// A disjoint-set forest: for every covered segment a later one, with no free one in between.
+/// The time segments in which no value processed so far is definitely present.
+struct FreeSegments {
+    /// A disjoint-set forest. A free segment points to itself. A covered segment points to a later
+    /// one, with no free segment in between.
     next: Vec<u32>,
 }
 
-impl Free {
+impl FreeSegments {
     fn new(count: usize) -> Self {
         let next = (0..=count as u32).collect();
         Self { next }
     }
 
-    /// The first free segment from this one on.
-    fn from(&mut self, segment: usize) -> usize {
+    /// Returns the first free segment at or after `segment`, with path compression.
+    fn next_free(&mut self, segment: usize) -> usize {
         let mut found = segment;
         while self.next[found] as usize != found {
             found = self.next[found] as usize;
@@ -199,12 +209,12 @@ impl Free {
         found
     }
 
-    /// Marks the segments of a range, exclusive of its end, as covered.
+    /// Marks the segments in `from..until` as covered.
     fn cover(&mut self, from: usize, until: usize) {
-        let mut at = self.from(from);
+        let mut at = self.next_free(from);
         while at < until {
             self.next[at] = at as u32 + 1;
-            at = self.from(at + 1);
+            at = self.next_free(at + 1);
         }
     }
 }

@@ -1,25 +1,33 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the priority queue fast path against a brute-force linearizability check, and verifies its
+//! witnesses.
 
 use super::*;
 use crate::model::{Container, Discipline};
-use crate::oracle::Random;
-use crate::rules::agreement::{assert_all_met, compare, container_history, fair};
+use crate::oracle::SeededRng;
+use crate::rules::agreement::{
+    assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
+};
 
-const DISCIPLINE: Discipline = Discipline::Greatest;
+const DISCIPLINE: Discipline = Discipline::Priority;
 
-fn history(random: &mut Random) -> Vec<Timed<ContainerOp<u8>>> {
-    container_history(random, DISCIPLINE)
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<ContainerOp<u8>>> {
+    generate_container_history(random, DISCIPLINE)
 }
 
 #[test]
-fn priority_queues_agree_with_the_definition() {
-    let mut counts = compare(&Container::new(DISCIPLINE), history, |ops, with_order| {
-        fair(ops, judge(ops, with_order))
-    });
-    // Too much can depend on which take removed which value.
-    let left = counts.remove("left to the search").unwrap_or(0);
-    assert!(left * 100 < counts["linearizable"], "{left} of {counts:?}");
-    assert_all_met(
+fn agrees_with_oracle() {
+    let mut counts = compare_with_oracle(
+        &Container::new(DISCIPLINE),
+        generate_history,
+        |ops, with_order| assert_faithful_witness(ops, check(ops, with_order)),
+    );
+    // Indeterminate takes can force a fallback to the search, but this must be rare.
+    let fallbacks = counts.remove("left to the search").unwrap_or(0);
+    assert!(
+        fallbacks * 100 < counts["linearizable"],
+        "{fallbacks} of {counts:?}"
+    );
+    assert_outcomes(
         &counts,
         &[
             "linearizable",
@@ -33,25 +41,25 @@ fn priority_queues_agree_with_the_definition() {
 }
 
 #[test]
-fn a_greater_value_was_there() {
-    let timed = |call, ret, op| Timed { call, ret, op };
+fn detects_take_while_greater_value_is_present() {
+    let timed = |call, ret, op| TimedOp { call, ret, op };
     let mut ops = [
         timed(0, 1, ContainerOp::Put(1)),
         timed(2, 3, ContainerOp::Put(2)),
         timed(4, 5, ContainerOp::Take(1)),
         timed(6, 7, ContainerOp::Take(2)),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("2 is greater");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("1 was taken while 2 was present");
     };
     assert_eq!(
         (witness.kind, &witness.ops[..]),
-        (Kind::NotGreatest, &[2, 1, 3, 0][..])
+        (AnomalyKind::PriorityViolation, &[2, 1, 3, 0][..])
     );
-    // The takes overlap: 2 can have been taken first.
+    // If the takes overlap, 2 may have been taken first.
     (ops[2].ret, ops[3].call) = (6, 5);
     assert_eq!(
-        judge(&ops, true),
-        Some(Ruling::Linearizable(vec![0, 1, 3, 2]))
+        check(&ops, true),
+        Some(FastPathResult::Linearizable(vec![0, 1, 3, 2]))
     );
 }

@@ -1,12 +1,16 @@
-//! First-in-first-out (FIFO) queues with distinct values.
+//! Fast path for first-in-first-out (FIFO) queues of distinct values.
 //!
-//! A history is not linearizable for one of four reasons, each about at most two values, or a few
-//! for the last: a value is taken that was never put; it is taken twice; of two values the one put
-//! first is taken last; nothing is found although at every moment some value was certainly present.
+//! A history is linearizable unless it has one of four violations:
+//!
+//! - A value is taken that was never put.
+//! - A value is taken twice.
+//! - Two values are taken in the opposite order of their puts.
+//! - A take finds the queue empty, although some value is definitely present at every point during
+//!   the take.
 //!
 //! Source: Henzinger, Sezgin and Vafeiadis, *Aspect-oriented linearizability proofs* (CONCUR 2013),
-//! where these are called VFresh, VRepet, VOrd and VWit. Indeterminate operations are ours. Takes
-//! `O(n log n)` time and `O(n)` memory for n operations.
+//! where the violations are called VFresh, VRepet, VOrd and VWit. This module adds indeterminate
+//! operations. Takes `O(n log n)` time and `O(n)` memory for n operations.
 
 mod order;
 #[cfg(test)]
@@ -14,72 +18,75 @@ mod tests;
 
 use std::hash::Hash;
 
-use super::container_rule::{Due, Input, Rule};
+use super::container_rule::{ContainerFastPath, ContainerInput, Deadline};
 use super::containers;
-use super::pairs::{Contradiction, Value};
-use super::soonest::Soonest;
-use super::{Kind, Ruling, empties};
+use super::pairs::{Contradiction, ValueOps};
+use super::soonest::SuffixMinTree;
+use super::{AnomalyKind, FastPathResult, empties};
 use crate::model::ContainerOp;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Judges operations sorted by invocation. Returns `None`, which leaves them to the search, when a
-/// value was put twice or an operation peeked.
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a value was put twice or an
+/// operation is a peek.
 #[must_use]
-pub(crate) fn judge<V: Copy + Eq + Hash>(
-    ops: &[Timed<ContainerOp<V>>],
+pub(crate) fn check<V: Copy + Eq + Hash>(
+    ops: &[TimedOp<ContainerOp<V>>],
     with_order: bool,
-) -> Option<Ruling<ContainerOp<V>>> {
-    containers::judge::<V, Queue>(ops, with_order)
+) -> Option<FastPathResult<ContainerOp<V>>> {
+    containers::check::<V, Queue>(ops, with_order)
 }
 
 struct Queue;
 
-impl<V> Rule<V> for Queue {
-    fn decide(input: &Input<'_, V>) -> Result<Vec<u32>, Contradiction> {
-        in_order(input.values)?;
-        let empty_at = empties::linearization_points(input.values, input.nothing, input.ops)?;
+impl<V> ContainerFastPath<V> for Queue {
+    fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
+        check_fifo_order(input.values)?;
+        let empty_at = empties::linearization_points(input.values, input.empty_takes, input.ops)?;
         Ok(if input.with_order {
-            order::linearization(input, &empty_at)
+            order::linearize(input, &empty_at)
         } else {
             Vec::new()
         })
     }
 
-    /// The deadline is the take of any value that was put later.
-    fn due(input: &Input<'_, V>, _: bool) -> Vec<Due> {
+    /// A lost value must be taken before every value that was put after it.
+    fn deadlines(input: &ContainerInput<'_, V>, _: bool) -> Vec<Deadline> {
         let values = || (0..).zip(input.values);
-        let mut later = Soonest::at(input.values.iter().map(|value| value.put_call));
+        let mut later = SuffixMinTree::new(input.values.iter().map(|value| value.put_call));
         for (at, value) in values() {
-            later.add(value.put_call, value.take_ret, at);
+            later.insert(value.put_call, value.take_ret, at);
         }
         let lost = values().filter(|(_, value)| value.take.is_none());
-        let due = lost.filter_map(|(lost, value)| {
-            let (before, other) = later.from(value.put_ret)?;
-            Some(Due {
+        let deadlines = lost.filter_map(|(lost, value)| {
+            let (before, other) = later.suffix_min(value.put_ret)?;
+            Some(Deadline {
                 lost,
                 before,
                 other,
             })
         });
-        due.collect()
+        deadlines.collect()
     }
 
-    fn precedes(_: &Input<'_, V>, lost: &Value, other: &Value) -> bool {
+    fn precedes(_: &ContainerInput<'_, V>, lost: &ValueOps, other: &ValueOps) -> bool {
         lost.put_ret < other.put_call
     }
 
-    fn passed(lost: &Value, other: &Value) -> Contradiction {
-        misordered(lost, other)
+    fn missed_deadline(lost: &ValueOps, other: &ValueOps) -> Contradiction {
+        fifo_violation(lost, other)
     }
 }
 
-/// Checks that of two values the one certainly put first is not certainly taken last.
-fn in_order(values: &[Value]) -> Result<(), Contradiction> {
-    let mut by_ret: Vec<&Value> = values.iter().collect();
+/// Checks that no two values are put in one real-time order and taken in the opposite order.
+fn check_fifo_order(values: &[ValueOps]) -> Result<(), Contradiction> {
+    let mut by_ret: Vec<&ValueOps> = values.iter().collect();
     by_ret.sort_unstable_by_key(|value| value.put_ret);
     let mut earlier = by_ret.into_iter().peekable();
-    // Of the values put before: the one whose take was invoked last.
-    let mut last: Option<&Value> = None;
+    // Among the values put before the current one, the value whose take was invoked last.
+    let mut last: Option<&ValueOps> = None;
     for value in values {
         while let Some(before) = earlier.next_if(|before| before.put_ret < value.put_call) {
             if last.is_none_or(|last| last.take_call < before.take_call) {
@@ -88,19 +95,20 @@ fn in_order(values: &[Value]) -> Result<(), Contradiction> {
         }
         let Some(last) = last else { continue };
         if value.take_ret < last.take_call {
-            return Err(misordered(last, value));
+            return Err(fifo_violation(last, value));
         }
     }
     Ok(())
 }
 
-/// The contradiction of two values, the first of which was put before the second.
-fn misordered(first: &Value, second: &Value) -> Contradiction {
+/// Returns the contradiction for `second` being taken ahead of `first`, although `first` was put
+/// earlier.
+fn fifo_violation(first: &ValueOps, second: &ValueOps) -> Contradiction {
     let ops = [Some(first.put), Some(second.put), second.take, first.take];
     let kind = if first.take.is_some() {
-        Kind::OutOfOrder
+        AnomalyKind::OutOfOrder
     } else {
-        Kind::LostValue
+        AnomalyKind::LostValue
     };
     (kind, ops.into_iter().flatten().collect())
 }

@@ -1,23 +1,28 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the queue fast path against a brute-force linearizability check, and verifies its
+//! witnesses.
 
 use super::*;
 use crate::model::{Container, Discipline};
-use crate::oracle::Random;
-use crate::rules::agreement::{assert_all_met, compare, container_history, fair};
+use crate::oracle::SeededRng;
+use crate::rules::agreement::{
+    assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
+};
 use crate::search::verify;
 
-const DISCIPLINE: Discipline = Discipline::First;
+const DISCIPLINE: Discipline = Discipline::Fifo;
 
-fn history(random: &mut Random) -> Vec<Timed<ContainerOp<u8>>> {
-    container_history(random, DISCIPLINE)
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<ContainerOp<u8>>> {
+    generate_container_history(random, DISCIPLINE)
 }
 
 #[test]
-fn queues_agree_with_the_definition() {
-    let counts = compare(&Container::new(DISCIPLINE), history, |ops, with_order| {
-        fair(ops, judge(ops, with_order))
-    });
-    assert_all_met(
+fn agrees_with_oracle() {
+    let counts = compare_with_oracle(
+        &Container::new(DISCIPLINE),
+        generate_history,
+        |ops, with_order| assert_faithful_witness(ops, check(ops, with_order)),
+    );
+    assert_outcomes(
         &counts,
         &[
             "linearizable",
@@ -32,19 +37,19 @@ fn queues_agree_with_the_definition() {
 }
 
 #[test]
-fn a_queue_is_emptied_only_when_all_of_it_can_be_taken() {
-    let timed = |call, ret, op| Timed { call, ret, op };
+fn empty_take_is_linearized_after_queue_is_drained() {
+    let timed = |call, ret, op| TimedOp { call, ret, op };
     let ops = [
         timed(0, 1, ContainerOp::Put(1)),
-        timed(2, 20, ContainerOp::FindNothing),
+        timed(2, 20, ContainerOp::ObserveEmpty),
         timed(3, 4, ContainerOp::Put(2)),
         timed(5, 21, ContainerOp::Take(1)),
         timed(6, 22, ContainerOp::Take(2)),
     ];
     let order = vec![0, 2, 3, 4, 1];
     assert_eq!(
-        verify(&Container::new(Discipline::First), &ops, &order),
+        verify(&Container::new(Discipline::Fifo), &ops, &order),
         Ok(())
     );
-    assert_eq!(judge(&ops, true), Some(Ruling::Linearizable(order)));
+    assert_eq!(check(&ops, true), Some(FastPathResult::Linearizable(order)));
 }

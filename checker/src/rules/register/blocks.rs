@@ -1,11 +1,12 @@
-//! Blocks of values, and whether their zones are compatible.
+//! Groups values into blocks and checks that their zones do not conflict.
 
 use std::hash::Hash;
 
-use super::values::Values;
+use super::values::ValueClusters;
 use super::{Contradiction, NONE};
 
-/// Values that directly follow each other, from the first to the last, and their zone.
+/// A maximal chain of values linked by compare-and-sets, with its zone. `head` is the cluster of
+/// the first value.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Block {
     pub(super) head: u32,
@@ -16,9 +17,10 @@ pub(super) struct Block {
 /// All blocks of a history.
 #[derive(Debug, Default)]
 pub(super) struct Blocks {
-    /// Forward zones: values that are certainly present for some time. Sorted by first completion.
+    /// The blocks with forward zones, which are definitely present for an interval. Sorted by
+    /// earliest completion.
     pub(super) forward: Vec<Block>,
-    /// Backward zones: values that may have been present for a moment only.
+    /// The blocks with backward zones, which may be present for just an instant.
     pub(super) backward: Vec<Block>,
 }
 
@@ -30,44 +32,46 @@ impl Blocks {
         }
     }
 
-    /// Number of forward zones that begin before this time.
-    pub(super) fn begun_before(&self, time: u32) -> usize {
+    /// Returns the number of forward zones that start before `time`.
+    pub(super) fn count_started_before(&self, time: u32) -> usize {
         self.forward.partition_point(|zone| zone.first_ret < time)
     }
 }
 
 impl Block {
-    /// Whether the value is certainly present for some time.
+    /// Returns whether one of the block's operations completed before another was invoked.
     fn is_forward(&self) -> bool {
         self.first_ret < self.last_call
     }
 }
 
-impl<V: Copy + Eq + Hash> Values<'_, V> {
-    /// The blocks, compatible with each other.
-    pub(super) fn blocks(&mut self) -> Result<Blocks, Contradiction> {
+impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
+    /// Builds the blocks and checks that they can be ordered. Returns the first contradiction found
+    /// otherwise.
+    pub(super) fn build_blocks(&mut self) -> Result<Blocks, Contradiction> {
         self.attach_reads()?;
-        self.link()?;
-        let blocks = self.heads()?;
-        self.compare(&blocks)?;
+        self.link_chains()?;
+        let blocks = self.collect_blocks()?;
+        self.check_overlaps(&blocks)?;
         Ok(blocks)
     }
 
-    /// Builds the blocks from their first values.
-    fn heads(&self) -> Result<Blocks, Contradiction> {
+    /// Builds one block from the head of each chain. A value that no head reaches is part of a
+    /// compare-and-set cycle.
+    fn collect_blocks(&self) -> Result<Blocks, Contradiction> {
         let mut blocks = Blocks {
             forward: Vec::with_capacity(self.clusters.len()),
             backward: Vec::with_capacity(self.clusters.len()),
         };
         let mut is_visited = vec![false; self.chains.len()];
-        for number in 0..self.clusters.len() as u32 {
-            if self.is_needed(number) && self.chains.from(number) == NONE {
-                blocks.push(self.block(number, &mut is_visited)?);
+        for id in 0..self.clusters.len() as u32 {
+            if self.is_definitely_written(id) && self.chains.predecessor(id) == NONE {
+                blocks.push(self.follow_chain(id, &mut is_visited)?);
             }
         }
-        let is_left =
-            |(number, is_visited): &(u32, &bool)| !**is_visited && self.is_needed(*number);
-        match (0..).zip(&is_visited).find(is_left) {
+        let is_unreached =
+            |(id, is_visited): &(u32, &bool)| !**is_visited && self.is_definitely_written(*id);
+        match (0..).zip(&is_visited).find(is_unreached) {
             Some((cluster, _)) => Err(Contradiction::CasCycle { cluster }),
             None => {
                 blocks.forward.sort_unstable_by_key(|zone| zone.first_ret);
@@ -76,7 +80,7 @@ impl<V: Copy + Eq + Hash> Values<'_, V> {
         }
     }
 
-    fn block(&self, head: u32, is_visited: &mut [bool]) -> Result<Block, Contradiction> {
+    fn follow_chain(&self, head: u32, is_visited: &mut [bool]) -> Result<Block, Contradiction> {
         let first = self.cluster(head);
         let mut block = Block {
             head,
@@ -86,25 +90,25 @@ impl<V: Copy + Eq + Hash> Values<'_, V> {
         if let Some(is_visited) = is_visited.get_mut(head as usize) {
             *is_visited = true;
         }
-        let mut number = self.chains.to(head);
-        while number != NONE {
-            is_visited[number as usize] = true;
-            let cluster = self.cluster(number);
+        let mut id = self.chains.successor(head);
+        while id != NONE {
+            is_visited[id as usize] = true;
+            let cluster = self.cluster(id);
             if cluster.first_ret < block.last_call {
-                return Err(Contradiction::Backwards {
+                return Err(Contradiction::OrderViolation {
                     ret: cluster.first_ret,
                     call: block.last_call,
                 });
             }
             block.first_ret = block.first_ret.min(cluster.first_ret);
             block.last_call = block.last_call.max(cluster.last_call);
-            number = self.chains.to(number);
+            id = self.chains.successor(id);
         }
         Ok(block)
     }
 
-    /// Checks that no two blocks would each have to precede the other.
-    fn compare(&self, blocks: &Blocks) -> Result<(), Contradiction> {
+    /// Checks that no two blocks must each precede the other.
+    fn check_overlaps(&self, blocks: &Blocks) -> Result<(), Contradiction> {
         for pair in blocks.forward.windows(2) {
             if pair[1].first_ret < pair[0].last_call {
                 let zones = [pair[0], pair[1]];
@@ -112,8 +116,8 @@ impl<V: Copy + Eq + Hash> Values<'_, V> {
             }
         }
         for block in &blocks.backward {
-            let begun = blocks.begun_before(block.last_call);
-            if let Some(zone) = begun.checked_sub(1).map(|at| &blocks.forward[at])
+            let started = blocks.count_started_before(block.last_call);
+            if let Some(zone) = started.checked_sub(1).map(|at| &blocks.forward[at])
                 && block.first_ret < zone.last_call
             {
                 let zones = [*zone, *block];

@@ -1,11 +1,11 @@
-//! Chains of values that directly follow each other, linked by compare-and-sets.
+//! Links each value written by a compare-and-set to the value that it replaced.
 
 use std::hash::Hash;
 
-use super::values::{Values, compared};
+use super::values::{ValueClusters, expected_value};
 use super::{Contradiction, NONE};
 
-/// Neighbours of each cluster. Empty where there are no compare-and-sets.
+/// The predecessor and successor of each cluster. Empty if the history has no compare-and-sets.
 #[derive(Debug, Default)]
 pub(super) struct Chains {
     links: Vec<Link>,
@@ -13,77 +13,80 @@ pub(super) struct Chains {
 
 #[derive(Debug, Clone, Copy)]
 struct Link {
-    /// The cluster whose value was replaced by this one.
-    from: u32,
-    /// The cluster whose value replaced this one.
-    to: u32,
-    /// Whether the value that replaced it was certainly present.
-    is_needed: bool,
+    /// The cluster whose value this one replaced, or `NONE`.
+    predecessor: u32,
+    /// The cluster whose value replaced this one, or `NONE`.
+    successor: u32,
+    /// Whether a compare-and-set that definitely succeeded replaced this value.
+    is_replaced: bool,
 }
 
-const ALONE: Link = Link {
-    from: NONE,
-    to: NONE,
-    is_needed: false,
+const UNLINKED: Link = Link {
+    predecessor: NONE,
+    successor: NONE,
+    is_replaced: false,
 };
 
 impl Chains {
-    /// Chains for this number of clusters, without links.
-    pub(super) fn of(clusters: usize) -> Self {
+    /// Creates chains for the given number of clusters, all unlinked.
+    pub(super) fn new(clusters: usize) -> Self {
         Self {
-            links: vec![ALONE; clusters],
+            links: vec![UNLINKED; clusters],
         }
     }
 
-    /// Number of clusters that may have neighbours.
+    /// Returns the number of clusters, or 0 if the history has no compare-and-sets.
     pub(super) fn len(&self) -> usize {
         self.links.len()
     }
 
-    fn link(&self, number: u32) -> &Link {
-        self.links.get(number as usize).unwrap_or(&ALONE)
+    fn link(&self, id: u32) -> &Link {
+        self.links.get(id as usize).unwrap_or(&UNLINKED)
     }
 
-    /// The cluster whose value was replaced by this one.
-    pub(super) fn from(&self, number: u32) -> u32 {
-        self.link(number).from
+    /// Returns the cluster whose value was replaced by that of cluster `id`, or `NONE`.
+    pub(super) fn predecessor(&self, id: u32) -> u32 {
+        self.link(id).predecessor
     }
 
-    /// The cluster whose value replaced this one.
-    pub(super) fn to(&self, number: u32) -> u32 {
-        self.link(number).to
+    /// Returns the cluster whose value replaced that of cluster `id`, or `NONE`.
+    pub(super) fn successor(&self, id: u32) -> u32 {
+        self.link(id).successor
     }
 
-    /// Whether a value that was certainly present replaced this one.
-    pub(super) fn is_needed(&self, number: u32) -> bool {
-        self.link(number).is_needed
+    /// Returns whether a compare-and-set that definitely succeeded replaced the value of cluster
+    /// `id`.
+    pub(super) fn is_replaced(&self, id: u32) -> bool {
+        self.link(id).is_replaced
     }
 }
 
-impl<V: Copy + Eq + Hash> Values<'_, V> {
-    /// Links every compare-and-set that certainly succeeded to the value that it found.
-    pub(super) fn link(&mut self) -> Result<(), Contradiction> {
+impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
+    /// Links every compare-and-set that definitely succeeded to the value that it replaced.
+    ///
+    /// Fails if that value was never written or was replaced twice.
+    pub(super) fn link_chains(&mut self) -> Result<(), Contradiction> {
         let all = 0..self.chains.len() as u32;
-        let mut needed: Vec<u32> = all.filter(|number| self.is_needed(*number)).collect();
-        while let Some(number) = needed.pop() {
-            let Some(value) = self.writer(number).and_then(|w| compared(&w.op)) else {
+        let mut worklist: Vec<u32> = all.filter(|id| self.is_definitely_written(*id)).collect();
+        while let Some(id) = worklist.pop() {
+            let Some(value) = self.writer(id).and_then(|w| expected_value(&w.op)) else {
                 continue;
             };
-            let Some(from) = self.number(value) else {
-                let op = self.cluster(number).writer;
-                return Err(Contradiction::ThinAir { op });
+            let Some(from) = self.cluster_id(value) else {
+                let op = self.cluster(id).writer;
+                return Err(Contradiction::ThinAirRead { op });
             };
-            let was_needed = self.is_needed(from);
-            self.chains.links[number as usize].from = from;
-            let before = &mut self.chains.links[from as usize];
-            if before.to != NONE {
-                let clusters = [before.to, number];
+            let was_present = self.is_definitely_written(from);
+            self.chains.links[id as usize].predecessor = from;
+            let previous = &mut self.chains.links[from as usize];
+            if previous.successor != NONE {
+                let clusters = [previous.successor, id];
                 return Err(Contradiction::DoubleCas { clusters });
             }
-            before.to = number;
-            before.is_needed = true;
-            if !was_needed {
-                needed.push(from);
+            previous.successor = id;
+            previous.is_replaced = true;
+            if !was_present {
+                worklist.push(from);
             }
         }
         Ok(())

@@ -1,23 +1,25 @@
-//! Registers with distinct values: zones, and chains of compare-and-sets.
+//! Fast path for registers in which every value is written at most once.
 //!
-//! Every value is in the register once, from its write to its last read. So its operations, its
-//! *cluster*, are adjacent in any linearization. From the first completion to the last invocation
-//! among them it is certainly present: its *zone*. Two values are not present at the same time, so
-//! zones do not overlap; and a value that can be present for a moment only (its operations all
-//! overlap) needs one outside of these zones.
+//! Each value occupies the register for one contiguous period, from its write to its last read. The
+//! operations on a value, its *cluster*, are therefore adjacent in any linearization. The interval
+//! between the earliest completion and the latest invocation in a cluster is the value's *zone*. If
+//! the completion comes first, the zone is *forward* and the value is definitely present
+//! throughout. Otherwise the zone is *backward* and the value may be present for just an instant.
+//! Forward zones must not overlap, and no backward zone may lie inside a forward zone.
 //!
-//! A successful compare-and-set directly follows the value that it found, so such values form a
-//! *block* with one zone.
+//! A successful compare-and-set writes its value directly after the value that it expected. Values
+//! linked in this way form a *block*, which has a single zone.
 //!
-//! Source: Gibbons and Korach, *Testing shared memories* (SIAM Journal on Computing, 1997), section
-//! 4, for registers. The blocks are ours; both were checked against all orders of small histories.
-//! Takes `O(n log n)` time and `O(n)` memory for n operations; with indeterminate ones too.
+//! Source: Gibbons and Korach, *Testing shared memories* (SIAM Journal on Computing, 1997),
+//! section 4. This module adds blocks, and is tested against a brute-force check of small
+//! histories. Takes `O(n log n)` time and `O(n)` memory for n operations, even with indeterminate
+//! ones.
 //!
-//! - `reads_and_writes`: operations that write, and operations that read.
-//! - `value_index`, `values`: the written values, their clusters and zones.
-//! - `chains`, `blocks`: values that must directly follow each other, and whether zones overlap.
-//! - `order`, `proof`: a linearization, or a witness.
-//! - `overwritten`: a necessary condition where values are written twice.
+//! - `reads_and_writes` partitions the operations into reads and writes.
+//! - `value_index` and `values` map each written value to its cluster and zone.
+//! - `chains` and `blocks` link values by compare-and-set and check zones for overlap.
+//! - `order` builds a linearization, and `witness` builds a witness.
+//! - `overwritten` checks a necessary condition that also applies to duplicate writes.
 
 mod blocks;
 mod chains;
@@ -30,49 +32,57 @@ mod tests;
 mod value_index;
 mod values;
 
-pub(crate) use overwritten::overwritten;
+pub(crate) use overwritten::find_violation;
 
 use std::hash::Hash;
 
-use super::Ruling;
+use super::FastPathResult;
 use crate::model::{Register, RegisterOp};
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 use blocks::Block;
-use values::Values;
+use values::ValueClusters;
 
-/// Judges operations sorted by invocation. Returns `None` when a value was written twice, or a
-/// compare-and-set failed. `with_order` requests a linearization.
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a value was written twice or a
+/// compare-and-set failed.
 #[must_use]
-pub(crate) fn judge<V: Copy + Eq + Hash>(
+pub(crate) fn check<V: Copy + Eq + Hash>(
     model: &Register<V>,
-    ops: &[Timed<RegisterOp<V>>],
+    ops: &[TimedOp<RegisterOp<V>>],
     with_order: bool,
-) -> Option<Ruling<RegisterOp<V>>> {
-    let mut values = Values::collect(model.initial, ops)?;
-    Some(match values.blocks() {
-        Err(contradiction) => Ruling::Impossible(proof::witness(&values, &contradiction)),
-        Ok(blocks) if with_order => Ruling::Linearizable(order::linearization(&values, &blocks)),
-        Ok(_) => Ruling::Linearizable(Vec::new()),
+) -> Option<FastPathResult<RegisterOp<V>>> {
+    let mut values = ValueClusters::from_ops(model.initial, ops)?;
+    Some(match values.build_blocks() {
+        Err(contradiction) => {
+            FastPathResult::NotLinearizable(proof::from_contradiction(&values, &contradiction))
+        }
+        Ok(blocks) if with_order => {
+            FastPathResult::Linearizable(order::linearize(&values, &blocks))
+        }
+        Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
 }
 
-/// No operation: the write of the initial value.
+/// The sentinel for a missing operation or cluster index, such as the writer of the initial value.
 const NONE: u32 = u32::MAX;
 
-/// Why there is no linearization.
+/// The reason why a register history is not linearizable.
 enum Contradiction {
     /// An operation read a value that was never written.
-    ThinAir { op: u32 },
+    ThinAirRead { op: u32 },
     /// A read completed before the write of its value was invoked.
     FutureRead { read: u32, write: u32 },
-    /// Two compare-and-sets, by the clusters that they wrote, succeeded on the same value.
+    /// Two compare-and-sets succeeded on the same value. They are identified by the clusters that
+    /// they wrote.
     DoubleCas { clusters: [u32; 2] },
-    /// A compare-and-set, by the cluster that it wrote, depends on itself.
+    /// The compare-and-set that wrote `cluster` transitively depends on its own result.
     CasCycle { cluster: u32 },
-    /// In a block a later value was present, by this completion, before the invocation of an
-    /// operation on an earlier one.
-    Backwards { ret: u32, call: u32 },
-    /// Two blocks would each have to precede the other: the first completion of each precedes the
-    /// last invocation of the other.
+    /// Within a block, an operation on a later value completed at `ret`, before an operation on an
+    /// earlier value was invoked at `call`.
+    OrderViolation { ret: u32, call: u32 },
+    /// Two blocks must each precede the other, because the earliest completion of each precedes the
+    /// latest invocation of the other.
     Overlap { zones: [Block; 2] },
 }

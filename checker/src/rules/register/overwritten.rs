@@ -1,10 +1,10 @@
-//! A necessary condition for all registers, also if values repeat: no read returns a value that was
-//! certainly overwritten.
+//! A necessary condition for all registers, even with duplicate writes: no read returns a value
+//! that was definitely overwritten.
 //!
-//! A value that is read needs a write of it, or is the initial value. If another value was
-//! certainly present after all these writes completed and before the read was invoked, the read is
-//! stale. The search would have to try all orders to find this. Nor can a read complete before a
-//! write of its value is invoked.
+//! A read must return the initial value or the value of a write that was invoked before the read
+//! completed. The read is stale if another value was definitely present after all such writes
+//! completed and before the read was invoked. The general search would have to try every order to
+//! detect this.
 //!
 //! ```text
 //! writers |-- write 1 --|
@@ -12,94 +12,100 @@
 //! reader                                    |-- read 1 --|
 //! ```
 //!
-//! Not sufficient: this is the part of *regularity* (Lamport, *On interprocess communication*,
-//! 1986) that is independent of the order of writes. `O(n log n)` time, `O(n)` memory for n
-//! operations.
+//! The condition is not sufficient for linearizability. It is the part of *regularity* (Lamport,
+//! *On interprocess communication*, 1986) that does not depend on the order of writes. Takes
+//! `O(n log n)` time and `O(n)` memory for n operations.
 
 use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
 use crate::model::{Register, RegisterOp};
-use crate::rules::{Kind, Witness};
-use crate::timed::{NEVER, Timed};
+use crate::rules::{AnomalyKind, Witness};
+use crate::timed::{NEVER, TimedOp};
 
-/// Maximum number of writes of the value in a witness: the last ones.
+/// The maximum number of writes of the stale value in a witness. Those that completed last are
+/// kept.
 const MAX_WRITERS: usize = 3;
 
-/// A read of a value that was certainly overwritten, an operation that shows this, and the last
-/// writes of the value. Operations are sorted by invocation.
+/// Finds a read of a value that was definitely overwritten or not yet written. `ops` must be sorted
+/// by invocation.
+///
+/// The witness of a stale read lists the read, an operation that wrote or observed another value,
+/// and the last writes of the stale value.
 #[must_use]
-pub(crate) fn overwritten<V: Copy + Eq + Hash>(
+pub(crate) fn find_violation<V: Copy + Eq + Hash>(
     model: &Register<V>,
-    ops: &[Timed<RegisterOp<V>>],
+    ops: &[TimedOp<RegisterOp<V>>],
 ) -> Option<Witness<RegisterOp<V>>> {
-    let writers = Writers::of(model, ops);
+    let writers = Writers::new(model, ops);
     let mut returns: Vec<u32> = (0..ops.len() as u32)
         .filter(|op| value_after(&ops[*op as usize]).is_some())
         .collect();
     returns.sort_unstable_by_key(|op| ops[*op as usize].ret);
     let mut returns = returns.into_iter().peekable();
-    let mut latest = Latest::default();
-    for (number, reader) in (0..).zip(ops) {
+    let mut latest = RecentValues::default();
+    for (index, reader) in (0..).zip(ops) {
         while let Some(op) = returns.next_if(|op| ops[*op as usize].precedes(reader)) {
-            latest.take(ops, op);
+            latest.record(ops, op);
         }
         let Some(value) = value_before(reader) else {
             continue;
         };
         if value != model.initial && writers.last_ret(value, reader) == 0 {
-            return Some(future_read(ops, number, value));
+            return Some(future_read_witness(ops, index, value));
         }
-        let Some(other) = latest.other_than(value) else {
+        let Some(other) = latest.latest_op_with_other_value(value) else {
             continue;
         };
         if writers.last_ret(value, reader) < ops[other as usize].call + 1 {
-            return Some(witness(ops, number, other, value));
+            return Some(stale_read_witness(ops, index, other, value));
         }
     }
     None
 }
 
-/// The writes of each value, in the order of invocation. Times are one more than positions: the
-/// initial value is written at 0.
+/// The writes of each value, in invocation order. Times are positions plus one, so that the initial
+/// value is written at time 0.
 struct Writers<V> {
-    /// By value: the invocation of each write, and the last completion up to it.
-    all: FxHashMap<V, Vec<(u32, u32)>>,
+    /// For each write of a value, its invocation time and the latest completion time among the
+    /// writes up to and including it.
+    by_value: FxHashMap<V, Vec<(u32, u32)>>,
 }
 
 impl<V: Copy + Eq + Hash> Writers<V> {
-    fn of(model: &Register<V>, ops: &[Timed<RegisterOp<V>>]) -> Self {
-        let mut all: FxHashMap<V, Vec<(u32, u32)>> = FxHashMap::default();
-        all.insert(model.initial, vec![(0, 0)]);
+    fn new(model: &Register<V>, ops: &[TimedOp<RegisterOp<V>>]) -> Self {
+        let mut by_value: FxHashMap<V, Vec<(u32, u32)>> = FxHashMap::default();
+        by_value.insert(model.initial, vec![(0, 0)]);
         for timed in ops {
-            let Some(value) = written(&timed.op) else {
+            let Some(value) = written_value(&timed.op) else {
                 continue;
             };
-            let of_value = all.entry(value).or_default();
-            let before = of_value.last().map_or(0, |(_, ret)| *ret);
+            let writes = by_value.entry(value).or_default();
+            let before = writes.last().map_or(0, |(_, ret)| *ret);
             let ret = timed.ret.saturating_add(1).max(before);
-            of_value.push((timed.call + 1, ret));
+            writes.push((timed.call + 1, ret));
         }
-        Self { all }
+        Self { by_value }
     }
 
-    /// The last completion of the writes invoked before the read completed; 0 if there are none.
-    fn last_ret(&self, value: V, reader: &Timed<RegisterOp<V>>) -> u32 {
-        let of_value = self.all.get(&value).map_or(&[][..], Vec::as_slice);
-        let count = of_value.partition_point(|(call, _)| *call < reader.ret + 1);
-        of_value[..count].last().map_or(0, |(_, ret)| *ret)
+    /// Returns the latest completion time among the writes of `value` that were invoked before
+    /// `reader` completed, or 0 if there are none.
+    fn last_ret(&self, value: V, reader: &TimedOp<RegisterOp<V>>) -> u32 {
+        let writes = self.by_value.get(&value).map_or(&[][..], Vec::as_slice);
+        let count = writes.partition_point(|(call, _)| *call < reader.ret + 1);
+        writes[..count].last().map_or(0, |(_, ret)| *ret)
     }
 }
 
-/// The completed operation that was invoked last, and the last one that left another value than
-/// that.
-struct Latest<V> {
+/// Tracks the most recently invoked completed operation, and the most recent one that left a
+/// different value. Each entry is `(value, invocation, operation index)`.
+struct RecentValues<V> {
     first: Option<(V, u32, u32)>,
     second: Option<(V, u32, u32)>,
 }
 
-impl<V> Default for Latest<V> {
+impl<V> Default for RecentValues<V> {
     fn default() -> Self {
         Self {
             first: None,
@@ -108,8 +114,8 @@ impl<V> Default for Latest<V> {
     }
 }
 
-impl<V: Copy + Eq> Latest<V> {
-    fn take(&mut self, ops: &[Timed<RegisterOp<V>>], op: u32) {
+impl<V: Copy + Eq> RecentValues<V> {
+    fn record(&mut self, ops: &[TimedOp<RegisterOp<V>>], op: u32) {
         let timed = &ops[op as usize];
         let Some(value) = value_after(timed) else {
             return;
@@ -129,15 +135,15 @@ impl<V: Copy + Eq> Latest<V> {
         }
     }
 
-    fn other_than(&self, value: V) -> Option<u32> {
+    fn latest_op_with_other_value(&self, value: V) -> Option<u32> {
         let is_other = |latest: &&(V, u32, u32)| latest.0 != value;
         let latest = self.first.iter().chain(&self.second).find(is_other);
         latest.map(|(_, _, op)| *op)
     }
 }
 
-/// The value that was certainly present before an operation.
-fn value_before<V: Copy>(timed: &Timed<RegisterOp<V>>) -> Option<V> {
+/// Returns the value that the register definitely held just before the operation took effect.
+fn value_before<V: Copy>(timed: &TimedOp<RegisterOp<V>>) -> Option<V> {
     match timed.op {
         _ if timed.ret == NEVER => None,
         RegisterOp::Read(value)
@@ -150,8 +156,8 @@ fn value_before<V: Copy>(timed: &Timed<RegisterOp<V>>) -> Option<V> {
     }
 }
 
-/// The value that was certainly present after an operation.
-fn value_after<V: Copy>(timed: &Timed<RegisterOp<V>>) -> Option<V> {
+/// Returns the value that the register definitely held just after the operation took effect.
+fn value_after<V: Copy>(timed: &TimedOp<RegisterOp<V>>) -> Option<V> {
     match timed.op {
         _ if timed.ret == NEVER => None,
         RegisterOp::Read(value)
@@ -165,8 +171,9 @@ fn value_after<V: Copy>(timed: &Timed<RegisterOp<V>>) -> Option<V> {
     }
 }
 
-/// The value that an operation may have written in place of another one.
-fn written<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
+/// Returns the value that `op` may have written. A compare-and-set that leaves the value unchanged
+/// is not a write.
+fn written_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
     match *op {
         RegisterOp::Write(value) => Some(value),
         RegisterOp::Cas {
@@ -178,65 +185,68 @@ fn written<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
     }
 }
 
-/// The read, and the first write of its value, invoked after the read completed, if there is one.
-fn future_read<V: Copy + Eq>(
-    ops: &[Timed<RegisterOp<V>>],
+/// Builds the witness for a read that completed before any write of its value was invoked. The
+/// anomaly is a future read if such a write exists, and a thin-air read otherwise.
+fn future_read_witness<V: Copy + Eq>(
+    ops: &[TimedOp<RegisterOp<V>>],
     reader: u32,
     value: V,
 ) -> Witness<RegisterOp<V>> {
-    let with = |number: u32, op: RegisterOp<V>| Timed {
+    let with_op = |index: u32, op: RegisterOp<V>| TimedOp {
         op,
-        ..ops[number as usize]
+        ..ops[index as usize]
     };
-    let writer = (0..ops.len() as u32).find(|op| written(&ops[*op as usize].op) == Some(value));
-    let write = writer.map(|writer| with(writer, RegisterOp::Write(value)));
+    let writer =
+        (0..ops.len() as u32).find(|op| written_value(&ops[*op as usize].op) == Some(value));
+    let write = writer.map(|writer| with_op(writer, RegisterOp::Write(value)));
     Witness {
         kind: match writer {
-            Some(_) => Kind::FutureRead,
-            None => Kind::ThinAir,
+            Some(_) => AnomalyKind::FutureRead,
+            None => AnomalyKind::ThinAirRead,
         },
         ops: [reader].into_iter().chain(writer).collect(),
-        proof: [with(reader, RegisterOp::Read(value))]
+        subhistory: [with_op(reader, RegisterOp::Read(value))]
             .into_iter()
             .chain(write)
             .collect(),
     }
 }
 
-/// The read, the operation that shows another value, and the last writes.
-fn witness<V: Copy + Eq>(
-    ops: &[Timed<RegisterOp<V>>],
+/// Builds the witness for a stale read from the read, the operation `other` that left a different
+/// value, and the last writes of `value`.
+fn stale_read_witness<V: Copy + Eq>(
+    ops: &[TimedOp<RegisterOp<V>>],
     reader: u32,
     other: u32,
     value: V,
 ) -> Witness<RegisterOp<V>> {
-    let op = |number: u32| &ops[number as usize];
-    let wrote_it = |number: &u32| {
-        op(*number).call < op(reader).ret
-            && *number != reader
-            && written(&op(*number).op) == Some(value)
+    let op = |index: u32| &ops[index as usize];
+    let is_writer = |index: &u32| {
+        op(*index).call < op(reader).ret
+            && *index != reader
+            && written_value(&op(*index).op) == Some(value)
     };
-    let mut writers: Vec<u32> = (0..ops.len() as u32).filter(wrote_it).collect();
-    writers.sort_unstable_by_key(|number| std::cmp::Reverse(op(*number).ret));
+    let mut writers: Vec<u32> = (0..ops.len() as u32).filter(is_writer).collect();
+    writers.sort_unstable_by_key(|index| std::cmp::Reverse(op(*index).ret));
     writers.truncate(MAX_WRITERS);
-    let with = |number: u32, op: RegisterOp<V>| Timed {
+    let with_op = |index: u32, op: RegisterOp<V>| TimedOp {
         op,
-        ..ops[number as usize]
+        ..ops[index as usize]
     };
-    let mut proof = vec![with(reader, RegisterOp::Read(value))];
-    // Only the value that it left matters, not what it read.
-    let there = value_after(op(other)).map(|left| with(other, RegisterOp::Write(left)));
-    proof.extend(there);
-    proof.extend(
+    let mut subhistory = vec![with_op(reader, RegisterOp::Read(value))];
+    // Represent `other` as a plain write, because only the value that it left matters.
+    let overwrite = value_after(op(other)).map(|left| with_op(other, RegisterOp::Write(left)));
+    subhistory.extend(overwrite);
+    subhistory.extend(
         writers
             .iter()
-            .map(|writer| with(*writer, RegisterOp::Write(value))),
+            .map(|writer| with_op(*writer, RegisterOp::Write(value))),
     );
-    proof.sort_unstable_by_key(|timed| timed.call);
+    subhistory.sort_unstable_by_key(|timed| timed.call);
     Witness {
-        kind: Kind::Overwritten,
+        kind: AnomalyKind::OverwrittenRead,
         ops: [reader, other].into_iter().chain(writers).collect(),
-        proof,
+        subhistory,
     }
 }
 
@@ -246,31 +256,32 @@ mod tests {
 
     use super::*;
     use crate::model::Model;
-    use crate::oracle::{Random, Shape, for_each_case, one_in};
-    use crate::rules::Ruling;
-    use crate::rules::agreement::{assert_all_met, compare};
+    use crate::oracle::{HistoryShape, SeededRng, for_each_case, one_in};
+    use crate::rules::FastPathResult;
+    use crate::rules::agreement::{assert_outcomes, compare_with_oracle};
 
     const REGISTER: Register<u8> = Register { initial: 0 };
 
-    /// Values are written repeatedly. Some results are wrong.
-    fn history(random: &mut Random) -> Vec<Timed<RegisterOp<u8>>> {
+    /// Generates a history in which values are written repeatedly. One result may be corrupted.
+    fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>>> {
         let mut value = 0;
-        let mut ops = Shape::draw(random).fill(random, |random, is_known, has_effect| {
-            let any = random.random_range(0..4);
-            let op = match random.random_range(0..4) {
-                0 | 1 => return RegisterOp::Read(value),
-                2 => RegisterOp::Write(any),
-                _ => RegisterOp::Cas {
-                    from: value,
-                    to: any,
-                    succeeded: is_known.then_some(true),
-                },
-            };
-            if has_effect {
-                value = REGISTER.step(&value, &op).unwrap_or(value);
-            }
-            op
-        });
+        let mut ops =
+            HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
+                let any = random.random_range(0..4);
+                let op = match random.random_range(0..4) {
+                    0 | 1 => return RegisterOp::Read(value),
+                    2 => RegisterOp::Write(any),
+                    _ => RegisterOp::Cas {
+                        from: value,
+                        to: any,
+                        succeeded: is_known.then_some(true),
+                    },
+                };
+                if has_effect {
+                    value = REGISTER.step(&value, &op).unwrap_or(value);
+                }
+                op
+            });
         if one_in(random, 2) {
             let at = random.random_range(0..ops.len());
             match &mut ops[at].op {
@@ -284,11 +295,11 @@ mod tests {
     }
 
     #[test]
-    fn what_it_finds_is_impossible() {
-        let counts = compare(&REGISTER, history, |ops, _| {
-            overwritten(&REGISTER, ops).map(Ruling::Impossible)
+    fn violations_are_not_linearizable() {
+        let counts = compare_with_oracle(&REGISTER, generate_history, |ops, _| {
+            find_violation(&REGISTER, ops).map(FastPathResult::NotLinearizable)
         });
-        assert_all_met(
+        assert_outcomes(
             &counts,
             &[
                 "future-read",
@@ -299,13 +310,13 @@ mod tests {
         );
     }
 
-    /// The condition by its definition.
-    fn is_overwritten(ops: &[Timed<RegisterOp<u8>>]) -> bool {
+    /// Evaluates the condition by brute force, as a reference for the optimized implementation.
+    fn has_violation_naive(ops: &[TimedOp<RegisterOp<u8>>]) -> bool {
         ops.iter().any(|reader| {
             let is_stale = |value: u8| {
-                let may_last = |other: &Timed<RegisterOp<u8>>| {
+                let may_survive = |other: &TimedOp<RegisterOp<u8>>| {
                     ops.iter().any(|writer| {
-                        written(&writer.op) == Some(value)
+                        written_value(&writer.op) == Some(value)
                             && writer.call < reader.ret
                             && !writer.precedes(other)
                     })
@@ -313,11 +324,11 @@ mod tests {
                 let others = ops.iter().filter(|other| other.precedes(reader));
                 let mut others =
                     others.filter(|other| value_after(other).is_some_and(|o| o != value));
-                others.any(|other| !may_last(other))
+                others.any(|other| !may_survive(other))
             };
             let is_early = |value: u8| {
-                let may_write = |writer: &Timed<_>| {
-                    written(&writer.op) == Some(value) && writer.call < reader.ret
+                let may_write = |writer: &TimedOp<_>| {
+                    written_value(&writer.op) == Some(value) && writer.call < reader.ret
                 };
                 value != REGISTER.initial && !ops.iter().any(may_write)
             };
@@ -326,50 +337,50 @@ mod tests {
     }
 
     #[test]
-    fn it_finds_all_that_the_condition_excludes() {
+    fn agrees_with_naive_implementation() {
         let count = std::cell::Cell::new(0);
         for_each_case(|seed, random| {
-            let mut ops = history(random);
+            let mut ops = generate_history(random);
             ops.sort_unstable_by_key(|timed| timed.call);
-            let is_found = overwritten(&REGISTER, &ops).is_some();
-            assert_eq!(is_found, is_overwritten(&ops), "seed {seed}: {ops:?}");
+            let is_found = find_violation(&REGISTER, &ops).is_some();
+            assert_eq!(is_found, has_violation_naive(&ops), "seed {seed}: {ops:?}");
             count.set(count.get() + u32::from(is_found));
         });
         assert!(count.get() > 0);
     }
 
-    fn at(call: u32, ret: u32, op: RegisterOp<u8>) -> Timed<RegisterOp<u8>> {
-        Timed { call, ret, op }
+    fn timed(call: u32, ret: u32, op: RegisterOp<u8>) -> TimedOp<RegisterOp<u8>> {
+        TimedOp { call, ret, op }
     }
 
     #[test]
-    fn one_other_value_after_all_makers_is_enough() {
+    fn overwrite_after_all_writes_makes_read_stale() {
         use RegisterOp::{Read, Write};
         let mut ops = vec![
-            at(0, 3, Write(1)),
-            at(1, 2, Write(1)),
-            at(4, 5, Write(2)),
-            at(6, 7, Read(1)),
+            timed(0, 3, Write(1)),
+            timed(1, 2, Write(1)),
+            timed(4, 5, Write(2)),
+            timed(6, 7, Read(1)),
         ];
-        let witness = overwritten(&REGISTER, &ops).expect("1 was overwritten");
+        let witness = find_violation(&REGISTER, &ops).expect("1 was overwritten");
         assert_eq!(witness.ops, [3, 2, 0, 1]);
         // An indeterminate write may take effect later.
         ops[1].ret = NEVER;
-        assert_eq!(overwritten(&REGISTER, &ops), None);
+        assert_eq!(find_violation(&REGISTER, &ops), None);
         ops[1].ret = 2;
-        ops.insert(3, at(5, 9, Write(1)));
+        ops.insert(3, timed(5, 9, Write(1)));
         ops[2].ret = 4;
-        assert_eq!(overwritten(&REGISTER, &ops), None);
+        assert_eq!(find_violation(&REGISTER, &ops), None);
     }
 
     #[test]
-    fn the_initial_value_is_made_before_anything() {
+    fn initial_value_precedes_all_writes() {
         use RegisterOp::{Read, Write};
-        let ops = [at(0, 1, Write(1)), at(2, 3, Read(0))];
-        let witness = overwritten(&REGISTER, &ops).expect("0 was overwritten");
+        let ops = [timed(0, 1, Write(1)), timed(2, 3, Read(0))];
+        let witness = find_violation(&REGISTER, &ops).expect("0 was overwritten");
         assert_eq!(witness.ops, [1, 0]);
         assert_eq!(
-            overwritten(&REGISTER, &[at(0, 2, Write(1)), at(1, 3, Read(0))]),
+            find_violation(&REGISTER, &[timed(0, 2, Write(1)), timed(1, 3, Read(0))]),
             None
         );
     }

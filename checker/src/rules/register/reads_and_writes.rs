@@ -1,30 +1,31 @@
-//! Operations that write, and operations that read.
+//! Partitions the operations on a register into reads and writes.
 //!
-//! Branches on the kind of the next operation are unpredictable and cost more than the work itself.
-//! So operations are classified once, without branches, and all else iterates over one of both
-//! lists.
+//! Branching on the type of each operation causes mispredictions that cost more than the actual
+//! work. Operations are therefore classified once, without branching on read versus write, and
+//! later passes iterate over one of the two lists.
 
-use super::values::{found, written};
+use super::values::{read_value, written_value};
 use crate::model::RegisterOp;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Numbers of operations, in the order of invocation.
+/// The indices of a history's reads and writes, each in invocation order.
 #[derive(Debug)]
 pub(super) struct ReadsAndWrites {
-    /// Writes from the front, reads from the back.
-    numbers: Vec<u32>,
+    /// One buffer for both lists. Writes grow from the front and reads from the back.
+    indices: Vec<u32>,
     writes: usize,
     reads: usize,
-    /// Whether there is a compare-and-set.
+    /// Whether the history contains a compare-and-set.
     pub(super) has_cas: bool,
 }
 
 impl ReadsAndWrites {
-    /// Returns `None` when a compare-and-set failed. Indeterminate operations read nothing.
-    pub(super) fn of<V: Copy + Eq>(ops: &[Timed<RegisterOp<V>>]) -> Option<Self> {
-        let mut numbers = vec![0; ops.len()];
+    /// Classifies `ops`, skipping indeterminate reads. Returns `None` if a compare-and-set
+    /// definitely failed.
+    pub(super) fn from_ops<V: Copy + Eq>(ops: &[TimedOp<RegisterOp<V>>]) -> Option<Self> {
+        let mut indices = vec![0; ops.len()];
         let (mut writes, mut reads, mut has_cas) = (0, 0, false);
-        for (number, timed) in (0..).zip(ops) {
+        for (index, timed) in (0..).zip(ops) {
             let mut is_write = matches!(timed.op, RegisterOp::Write(_));
             let mut is_read = matches!(timed.op, RegisterOp::Read(_));
             if let RegisterOp::Cas { succeeded, .. } = timed.op {
@@ -32,34 +33,34 @@ impl ReadsAndWrites {
                     return None;
                 }
                 has_cas = true;
-                is_write = written(&timed.op).is_some();
-                is_read = found(&timed.op).is_some();
+                is_write = written_value(&timed.op).is_some();
+                is_read = read_value(&timed.op).is_some();
             }
             is_read &= !timed.is_indeterminate();
-            // Both ends are free, as no operation so far was both. An entry that is not counted is
-            // overwritten by the next one.
-            numbers[writes] = number;
-            numbers[ops.len() - 1 - reads] = number;
+            // Store at both ends to avoid a branch. Both slots are free, because no operation is
+            // both a read and a write. A slot whose counter does not advance is overwritten later.
+            indices[writes] = index;
+            indices[ops.len() - 1 - reads] = index;
             writes += usize::from(is_write);
             reads += usize::from(is_read);
         }
         Some(Self {
-            numbers,
+            indices,
             writes,
             reads,
             has_cas,
         })
     }
 
-    /// Operations that may have written a value.
+    /// Returns the indices of the operations that may have written a value.
     pub(super) fn writes(&self) -> &[u32] {
-        &self.numbers[..self.writes]
+        &self.indices[..self.writes]
     }
 
-    /// Operations that read a value and left it unchanged.
+    /// Returns the indices of the operations that read a value and left it unchanged.
     pub(super) fn reads(&self) -> impl Iterator<Item = u32> {
-        let from = self.numbers.len() - self.reads;
-        self.numbers[from..].iter().rev().copied()
+        let from = self.indices.len() - self.reads;
+        self.indices[from..].iter().rev().copied()
     }
 }
 
@@ -69,13 +70,13 @@ mod tests {
     use crate::timed::NEVER;
 
     #[test]
-    fn every_operation_is_classified() {
+    fn classifies_reads_and_writes() {
         let cas = |from, to, succeeded| RegisterOp::Cas {
             from,
             to,
             succeeded,
         };
-        let timed = |(call, (op, ret)): (u32, (RegisterOp<u8>, u32))| Timed { call, ret, op };
+        let timed = |(call, (op, ret)): (u32, (RegisterOp<u8>, u32))| TimedOp { call, ret, op };
         let ops = [
             (RegisterOp::Write(1), 10),
             (RegisterOp::Read(1), 11),
@@ -89,29 +90,29 @@ mod tests {
             (RegisterOp::Read(2), 14),
         ];
         let ops: Vec<_> = (0..).zip(ops).map(timed).collect();
-        let reads_and_writes = ReadsAndWrites::of(&ops).expect("none failed");
+        let reads_and_writes = ReadsAndWrites::from_ops(&ops).expect("none failed");
         assert_eq!(reads_and_writes.writes(), [0, 3, 5, 7]);
         assert_eq!(reads_and_writes.reads().collect::<Vec<_>>(), [1, 4, 9]);
         assert!(reads_and_writes.has_cas);
-        let reads_and_writes = ReadsAndWrites::of(&ops[..4]).expect("none failed");
+        let reads_and_writes = ReadsAndWrites::from_ops(&ops[..4]).expect("none failed");
         assert!(!reads_and_writes.has_cas);
-        let reads_and_writes = ReadsAndWrites::of::<u8>(&[]).expect("none failed");
+        let reads_and_writes = ReadsAndWrites::from_ops::<u8>(&[]).expect("none failed");
         assert!(reads_and_writes.writes().is_empty() && reads_and_writes.reads().next().is_none());
     }
 
     #[test]
-    fn failed_operations_are_not_classified() {
+    fn rejects_history_with_failed_cas() {
         let failed = RegisterOp::Cas {
             from: 1_u8,
             to: 2,
             succeeded: Some(false),
         };
-        let op = |ret| Timed {
+        let op = |ret| TimedOp {
             call: 0,
             ret,
             op: failed,
         };
-        assert!(ReadsAndWrites::of(&[op(1)]).is_none());
-        assert!(ReadsAndWrites::of(&[op(NEVER)]).is_some());
+        assert!(ReadsAndWrites::from_ops(&[op(1)]).is_none());
+        assert!(ReadsAndWrites::from_ops(&[op(NEVER)]).is_some());
     }
 }

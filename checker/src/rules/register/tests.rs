@@ -1,47 +1,49 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the register fast path against a brute-force linearizability check, and verifies its
+//! witnesses.
 
 use rand::RngExt;
 
-use super::values::{compared, found, written};
+use super::values::{expected_value, read_value, written_value};
 use super::*;
 use crate::model::Model;
-use crate::oracle::{Random, Shape, for_each_case, is_linearizable, one_in};
-use crate::rules::Kind;
+use crate::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
+use crate::rules::AnomalyKind;
 use crate::search::verify;
 use crate::timed::NEVER;
 
 const REGISTER: Register<u8> = Register { initial: 0 };
 
-/// Distinct values are written. Some results are wrong.
-fn history(random: &mut Random) -> Vec<Timed<RegisterOp<u8>>> {
+/// Generates a history in which every value is written at most once. One result may be corrupted.
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>>> {
     let (mut value, mut written) = (0, 0);
-    let mut ops = Shape::draw(random).fill(random, |random, is_known, has_effect| {
-        let op = match random.random_range(0..10) {
-            0..4 => return RegisterOp::Read(value),
-            4..7 => {
-                written += 1;
-                RegisterOp::Write(written)
-            }
-            _ => {
-                written += 1;
-                let from = if is_known || one_in(random, 2) {
-                    value
-                } else {
-                    random.random_range(0..=written)
-                };
-                let (to, succeeded) = (written, is_known.then_some(true));
-                RegisterOp::Cas {
-                    from,
-                    to,
-                    succeeded,
+    let mut ops =
+        HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
+            let op = match random.random_range(0..10) {
+                0..4 => return RegisterOp::Read(value),
+                4..7 => {
+                    written += 1;
+                    RegisterOp::Write(written)
                 }
+                _ => {
+                    written += 1;
+                    let from = if is_known || one_in(random, 2) {
+                        value
+                    } else {
+                        random.random_range(0..=written)
+                    };
+                    let (to, succeeded) = (written, is_known.then_some(true));
+                    RegisterOp::Cas {
+                        from,
+                        to,
+                        succeeded,
+                    }
+                }
+            };
+            if has_effect {
+                value = REGISTER.step(&value, &op).unwrap_or(value);
             }
-        };
-        if has_effect {
-            value = REGISTER.step(&value, &op).unwrap_or(value);
-        }
-        op
-    });
+            op
+        });
     if one_in(random, 2) {
         let at = random.random_range(0..ops.len());
         match &mut ops[at].op {
@@ -54,33 +56,43 @@ fn history(random: &mut Random) -> Vec<Timed<RegisterOp<u8>>> {
     ops
 }
 
-/// Asserts that a proof contains the writes of all values that it reads, and changes no times or
+/// Asserts that a witness contains the write of every value that it reads, and alters no times or
 /// results.
-fn assert_fair(ops: &[Timed<RegisterOp<u8>>], proof: &[Timed<RegisterOp<u8>>], seed: u64) {
-    let writes =
-        |ops: &[Timed<_>], value| ops.iter().any(|timed| written(&timed.op) == Some(value));
-    for timed in proof {
+fn assert_self_contained(
+    ops: &[TimedOp<RegisterOp<u8>>],
+    subhistory: &[TimedOp<RegisterOp<u8>>],
+    seed: u64,
+) {
+    let writes = |ops: &[TimedOp<_>], value| {
+        ops.iter()
+            .any(|timed| written_value(&timed.op) == Some(value))
+    };
+    for timed in subhistory {
         let same = ops.iter().find(|op| op.call == timed.call);
-        let same = same.expect("an operation of the history");
-        let as_write = written(&same.op).map(RegisterOp::Write);
+        let same = same.expect("the witness operation is in the history");
+        let as_write = written_value(&same.op).map(RegisterOp::Write);
         let is_known = timed.op == same.op || Some(timed.op) == as_write;
         assert!(is_known && timed.ret == same.ret, "seed {seed}: {timed:?}");
-        let needs = found(&timed.op).or_else(|| compared(&timed.op));
-        let is_fair = needs.is_none_or(|value| !writes(ops, value) || writes(proof, value));
-        assert!(is_fair, "seed {seed}: {timed:?} in {proof:#?} of {ops:#?}");
+        let dependency = read_value(&timed.op).or_else(|| expected_value(&timed.op));
+        let has_dependency =
+            dependency.is_none_or(|value| !writes(ops, value) || writes(subhistory, value));
+        assert!(
+            has_dependency,
+            "seed {seed}: {timed:?} in {subhistory:#?} of {ops:#?}"
+        );
     }
 }
 
 #[test]
-fn zones_agree_with_the_definition() {
+fn agrees_with_oracle() {
     let counts = std::cell::RefCell::new(std::collections::BTreeMap::new());
     for_each_case(|seed, random| {
-        let ops = history(random);
+        let ops = generate_history(random);
         let expected = is_linearizable(&REGISTER, &ops);
-        let ruling = judge(&REGISTER, &ops, true);
-        let ruling = ruling.expect("values that are all different");
-        let kind = match &ruling {
-            Ruling::Linearizable(order) => {
+        let result = check(&REGISTER, &ops, true);
+        let result = result.expect("the values are distinct");
+        let kind = match &result {
+            FastPathResult::Linearizable(order) => {
                 assert!(expected, "seed {seed}: {ops:#?}");
                 assert_eq!(
                     verify(&REGISTER, &ops, order),
@@ -89,43 +101,43 @@ fn zones_agree_with_the_definition() {
                 );
                 "linearizable"
             }
-            Ruling::Impossible(witness) => {
+            FastPathResult::NotLinearizable(witness) => {
                 assert!(!expected, "seed {seed}: {witness:?} of {ops:#?}");
-                let proof = &witness.proof;
+                let subhistory = &witness.subhistory;
                 assert!(
-                    !is_linearizable(&REGISTER, proof),
+                    !is_linearizable(&REGISTER, subhistory),
                     "seed {seed}: {witness:#?}, {ops:#?}"
                 );
-                assert!(proof.len() <= ops.len());
-                assert_fair(&ops, proof, seed);
-                witness.kind.word()
+                assert!(subhistory.len() <= ops.len());
+                assert_self_contained(&ops, subhistory, seed);
+                witness.kind.as_str()
             }
         };
         *counts.borrow_mut().entry(kind).or_insert(0) += 1;
     });
-    // Every kind of contradiction occurred.
+    // All six outcomes occurred: linearizable, and five kinds of anomaly.
     assert_eq!(counts.borrow().len(), 6, "{:?}", counts.borrow());
 }
 
 #[test]
-fn values_that_are_written_twice_are_left_to_the_search() {
-    let write = |call, ret| Timed {
+fn duplicate_writes_fall_back_to_search() {
+    let write = |call, ret| TimedOp {
         call,
         ret,
         op: RegisterOp::Write(1),
     };
-    assert_eq!(judge(&REGISTER, &[write(0, 1), write(2, 3)], false), None);
-    let initial = Timed {
+    assert_eq!(check(&REGISTER, &[write(0, 1), write(2, 3)], false), None);
+    let initial = TimedOp {
         call: 0,
         ret: 1,
         op: RegisterOp::Write(0),
     };
-    assert_eq!(judge(&REGISTER, &[initial], false), None);
+    assert_eq!(check(&REGISTER, &[initial], false), None);
 }
 
 #[test]
-fn a_compare_and_set_that_found_another_value_writes_nothing() {
-    let timed = |call, ret, op| Timed { call, ret, op };
+fn failed_cas_writes_nothing() {
+    let timed = |call, ret, op| TimedOp { call, ret, op };
     let failed = RegisterOp::Cas {
         from: 0,
         to: 1,
@@ -137,11 +149,14 @@ fn a_compare_and_set_that_found_another_value_writes_nothing() {
         timed(3, 4, RegisterOp::Write(2)),
     ];
     assert!(!is_linearizable(&REGISTER, &ops));
-    let Some(Ruling::Impossible(witness)) = judge(&REGISTER, &ops, false) else {
-        panic!("nobody wrote 1");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&REGISTER, &ops, false) else {
+        panic!("1 was never written");
     };
-    assert_eq!((witness.kind, witness.ops), (Kind::ThinAir, vec![1]));
-    // A compare-and-set that certainly failed is left to the search.
+    assert_eq!(
+        (witness.kind, witness.ops),
+        (AnomalyKind::ThinAirRead, vec![1])
+    );
+    // A compare-and-set that definitely failed forces a fallback to the search.
     let ops = [timed(0, 2, failed), timed(3, 4, RegisterOp::Write(1))];
-    assert_eq!(judge(&REGISTER, &ops, false), None);
+    assert_eq!(check(&REGISTER, &ops, false), None);
 }

@@ -1,7 +1,8 @@
-//! An index from values to their numbers.
+//! A map from register values to cluster ids, optimized for dense integers.
 //!
-//! Recorded values are mostly consecutive integers. These have slots in a table, which is half as
-//! large as a hash map and is accessed in order. All others are hashed.
+//! Recorded values are usually consecutive integers. These are stored in a direct-address table,
+//! which is half the size of a hash map and is accessed sequentially. All other values go in a hash
+//! map.
 
 use std::hash::{Hash, Hasher};
 
@@ -9,142 +10,147 @@ use rustc_hash::FxHashMap;
 
 use super::NONE;
 
-/// Numbers of values. A slot in the table depends on a part of the value only, so the caller
-/// decides whether a number belongs to the value.
+/// A map from values to ids. Different values can share a table slot, and the table does not store
+/// values. The caller therefore supplies a predicate that confirms each match.
 #[derive(Debug)]
 pub(super) struct ValueIndex<V> {
     table: Vec<u32>,
-    /// The least word that has a slot.
-    least: u64,
-    /// Binary logarithm of the distance between the words of neighbouring slots.
+    /// The integer key of slot 0.
+    min_key: u64,
+    /// The base-2 logarithm of the difference between the keys of adjacent slots.
     shift: u32,
-    others: FxHashMap<V, u32>,
+    /// The values that have no slot, or whose slot is occupied by another value.
+    overflow: FxHashMap<V, u32>,
 }
 
 impl<V: Copy + Eq + Hash> ValueIndex<V> {
-    /// An empty index for these values, of which there are at most `at_most`.
-    pub(super) fn of_values(values: impl Iterator<Item = V>, at_most: usize) -> Self {
-        let (table, least, shift) = table(values, at_most).unwrap_or_default();
+    /// Creates an empty index that is sized for `values`. `max_len` is an upper bound on their
+    /// number, and limits the size of the table.
+    pub(super) fn for_values(values: impl Iterator<Item = V>, max_len: usize) -> Self {
+        let (table, min_key, shift) = allocate_table(values, max_len).unwrap_or_default();
         Self {
             table,
-            least,
+            min_key,
             shift,
-            others: FxHashMap::default(),
+            overflow: FxHashMap::default(),
         }
     }
 
-    /// Reserves space for this number of values.
+    /// Reserves hash map capacity for the given number of values, unless the table is in use.
     pub(super) fn reserve(&mut self, values: usize) {
         if self.table.is_empty() {
-            self.others.reserve(values);
+            self.overflow.reserve(values);
         }
     }
 
-    /// Sets the number of a value. Returns whether it had none. `is_match` decides whether a number
-    /// belongs to this value.
-    pub(super) fn insert(&mut self, value: V, number: u32, is_match: impl Fn(u32) -> bool) -> bool {
-        if let Some(place) = self.place(value) {
-            if self.table[place] == NONE {
-                self.table[place] = number;
+    /// Maps `value` to `id`, and returns whether the value is new. `is_match` must return whether a
+    /// stored id belongs to `value`.
+    pub(super) fn insert(&mut self, value: V, id: u32, is_match: impl Fn(u32) -> bool) -> bool {
+        if let Some(slot) = self.slot(value) {
+            if self.table[slot] == NONE {
+                self.table[slot] = id;
                 return true;
             }
-            if is_match(self.table[place]) {
+            if is_match(self.table[slot]) {
                 return false;
             }
         }
-        self.others.insert(value, number).is_none()
+        self.overflow.insert(value, id).is_none()
     }
 
-    /// The number of a value. `is_match` decides whether a number belongs to this value.
+    /// Returns the id of `value`. `is_match` must return whether a stored id belongs to `value`.
     pub(super) fn get(&self, value: V, is_match: impl Fn(u32) -> bool) -> Option<u32> {
-        if let Some(place) = self.place(value) {
-            let number = self.table[place];
-            if number == NONE {
+        if let Some(slot) = self.slot(value) {
+            let id = self.table[slot];
+            if id == NONE {
                 return None;
             }
-            if is_match(number) {
-                return Some(number);
+            if is_match(id) {
+                return Some(id);
             }
         }
-        self.others.get(&value).copied()
+        self.overflow.get(&value).copied()
     }
 
-    /// The slot of a value, if it has one.
-    fn place(&self, value: V) -> Option<usize> {
+    /// Returns the table slot of `value`, if it has one.
+    fn slot(&self, value: V) -> Option<usize> {
         if self.table.is_empty() {
             return None;
         }
-        let above = word(&value)?.checked_sub(self.least)?;
-        let place = above >> self.shift;
-        (place << self.shift == above && place < self.table.len() as u64).then_some(place as usize)
+        let offset = integer_key(&value)?.checked_sub(self.min_key)?;
+        let slot = offset >> self.shift;
+        (slot << self.shift == offset && slot < self.table.len() as u64).then_some(slot as usize)
     }
 }
 
-/// An empty table for these values, their least word, and the shift between slots. Returns `None`
-/// if they are not single words, or too sparse.
-fn table<V: Hash>(values: impl Iterator<Item = V>, at_most: usize) -> Option<(Vec<u32>, u64, u32)> {
-    let (mut least, mut greatest) = (u64::MAX, 0);
-    let (mut first, mut differ) = (None, 0_u64);
+/// Returns an empty table for `values`, their minimum key, and the shift between slots. Returns
+/// `None` if there are no values, they are too sparse, or one does not hash as a single integer.
+fn allocate_table<V: Hash>(
+    values: impl Iterator<Item = V>,
+    max_len: usize,
+) -> Option<(Vec<u32>, u64, u32)> {
+    let (mut min_key, mut max_key) = (u64::MAX, 0);
+    let (mut first, mut differing_bits) = (None, 0_u64);
     let mut shift = 0;
     for value in values {
-        let word = word(&value)?;
-        differ |= word ^ *first.get_or_insert(word);
-        (least, greatest) = (least.min(word), greatest.max(word));
-        shift = differ.trailing_zeros() % u64::BITS;
-        // The table only grows from here on.
-        if (greatest - least) >> shift > 2 * at_most as u64 {
+        let key = integer_key(&value)?;
+        differing_bits |= key ^ *first.get_or_insert(key);
+        (min_key, max_key) = (min_key.min(key), max_key.max(key));
+        shift = differing_bits.trailing_zeros() % u64::BITS;
+        // Give up early, because further values can only make the table larger.
+        if (max_key - min_key) >> shift > 2 * max_len as u64 {
             return None;
         }
     }
     first?;
-    let places = ((greatest - least) >> shift) as usize + 1;
-    Some((vec![NONE; places], least, shift))
+    let slots = ((max_key - min_key) >> shift) as usize + 1;
+    Some((vec![NONE; slots], min_key, shift))
 }
 
-/// The integer that a value hashes as, if it is a single one.
-fn word<V: Hash>(value: &V) -> Option<u64> {
-    let mut word = Word::default();
-    value.hash(&mut word);
-    (word.parts == 1).then_some(word.last)
+/// Returns the integer that the `Hash` implementation of `value` writes, if it writes exactly one.
+fn integer_key<V: Hash>(value: &V) -> Option<u64> {
+    let mut hasher = KeyExtractor::default();
+    value.hash(&mut hasher);
+    (hasher.parts == 1).then_some(hasher.last)
 }
 
-/// A hasher that records the last integer.
+/// A hasher that records the last integer written to it and counts the writes.
 #[derive(Default)]
-struct Word {
+struct KeyExtractor {
     last: u64,
     parts: u32,
 }
 
-impl Word {
-    fn part(&mut self, part: u64) {
+impl KeyExtractor {
+    fn record(&mut self, part: u64) {
         self.last = part;
         self.parts += 1;
     }
 }
 
-impl Hasher for Word {
+impl Hasher for KeyExtractor {
     fn write(&mut self, _: &[u8]) {
         self.parts += 2;
     }
 
     fn write_u8(&mut self, part: u8) {
-        self.part(part.into());
+        self.record(part.into());
     }
 
     fn write_u16(&mut self, part: u16) {
-        self.part(part.into());
+        self.record(part.into());
     }
 
     fn write_u32(&mut self, part: u32) {
-        self.part(part.into());
+        self.record(part.into());
     }
 
     fn write_u64(&mut self, part: u64) {
-        self.part(part);
+        self.record(part);
     }
 
     fn write_usize(&mut self, part: usize) {
-        self.part(part as u64);
+        self.record(part as u64);
     }
 
     fn finish(&self) -> u64 {
@@ -156,44 +162,55 @@ impl Hasher for Word {
 mod tests {
     use super::*;
 
-    /// Indexes these values by position, and looks up all of them and others.
-    fn numbered<V: Copy + Eq + Hash>(values: &[V], others: &[V]) -> ValueIndex<V> {
-        let mut numbers = ValueIndex::of_values(values.iter().copied(), values.len());
+    /// Indexes `values` by position. Asserts that all of them are found and that none of the
+    /// `absent` values are.
+    fn build_and_verify<V: Copy + Eq + Hash>(values: &[V], absent: &[V]) -> ValueIndex<V> {
+        let mut index = ValueIndex::for_values(values.iter().copied(), values.len());
         for (number, value) in (0..).zip(values) {
             let is_match = |number: u32| values[number as usize] == *value;
-            assert!(numbers.insert(*value, number, is_match));
-            assert!(!numbers.insert(*value, number, is_match), "it has one");
+            assert!(index.insert(*value, number, is_match));
+            assert!(!index.insert(*value, number, is_match), "duplicate value");
         }
         for (number, value) in (0..).zip(values) {
             let is_match = |number: u32| values[number as usize] == *value;
-            assert_eq!(numbers.get(*value, is_match), Some(number));
+            assert_eq!(index.get(*value, is_match), Some(number));
         }
-        for other in others {
+        for other in absent {
             let is_match = |number: u32| values[number as usize] == *other;
-            assert_eq!(numbers.get(*other, is_match), None);
+            assert_eq!(index.get(*other, is_match), None);
         }
-        numbers
+        index
     }
 
     #[test]
-    fn values_that_are_counted_up_stand_in_a_table() {
-        assert_eq!(numbered(&[7_u32, 5, 6], &[4, 8]).table, [1, 2, 0]);
-        let sparse = numbered(&[40_u64, 8, 24], &[16, 9, 12, 0, 56]);
-        assert_eq!((sparse.table, sparse.others.len()), (vec![1, 2, 0], 0));
-        assert_eq!(numbered(&[3_u8], &[2, 4]).table, [0]);
+    fn dense_integers_use_table() {
+        assert_eq!(build_and_verify(&[7_u32, 5, 6], &[4, 8]).table, [1, 2, 0]);
+        let sparse = build_and_verify(&[40_u64, 8, 24], &[16, 9, 12, 0, 56]);
+        assert_eq!((sparse.table, sparse.overflow.len()), (vec![1, 2, 0], 0));
+        assert_eq!(build_and_verify(&[3_u8], &[2, 4]).table, [0]);
     }
 
     #[test]
-    fn what_is_far_apart_or_no_number_is_hashed() {
-        assert_eq!(numbered(&[1_u64, 1 << 40, 7], &[2, 0]).others.len(), 3);
-        assert_eq!(numbered(&["a", "b"], &["c"]).others.len(), 2);
-        assert_eq!(numbered(&[(1, 2), (1, 3)], &[(2, 2)]).others.len(), 2);
-        assert_eq!(numbered::<u32>(&[], &[1]).others.len(), 0);
+    fn sparse_and_non_integer_values_use_hash_map() {
+        assert_eq!(
+            build_and_verify(&[1_u64, 1 << 40, 7], &[2, 0])
+                .overflow
+                .len(),
+            3
+        );
+        assert_eq!(build_and_verify(&["a", "b"], &["c"]).overflow.len(), 2);
+        assert_eq!(
+            build_and_verify(&[(1, 2), (1, 3)], &[(2, 2)])
+                .overflow
+                .len(),
+            2
+        );
+        assert_eq!(build_and_verify::<u32>(&[], &[1]).overflow.len(), 0);
     }
 
     #[test]
     fn values_that_share_a_slot_are_distinguished() {
-        /// Its hash omits a field.
+        /// A value whose hash ignores its second field.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         struct Colour(u8, char);
         impl Hash for Colour {
@@ -202,7 +219,7 @@ mod tests {
             }
         }
         let values = [Colour(1, 'a'), Colour(1, 'b'), Colour(2, 'a')];
-        let numbers = numbered(&values, &[Colour(1, 'c'), Colour(2, 'b'), Colour(3, 'a')]);
-        assert_eq!((numbers.table.len(), numbers.others.len()), (2, 1));
+        let index = build_and_verify(&values, &[Colour(1, 'c'), Colour(2, 'b'), Colour(3, 'a')]);
+        assert_eq!((index.table.len(), index.overflow.len()), (2, 1));
     }
 }

@@ -1,83 +1,88 @@
-//! One element of a set, which is added once.
+//! Fast path for a single set element that is added at most once.
 //!
-//! The element is absent, then present, then absent again. It is present from the linearization
-//! point of its add to that of one removal, or for ever. Operations that found it are linearized in
-//! between, those that missed it before or after, and so are removals without a result. The add
-//! takes effect as late, and each removal as early, as possible: comparing a few times decides.
+//! The element is absent, then present, then possibly absent again. It is present from the
+//! linearization point of its add to that of one removal, or forever. Operations that found it
+//! present are linearized within this interval. Operations that found it absent, and the other
+//! removals, are linearized before or after it. The add takes effect as late as possible and the
+//! removal as early as possible, so a few comparisons of positions decide the result.
 //!
-//! Source: sets are the simplest case of Lee and Mathur, *Efficient decrease-and-conquer
-//! linearizability monitoring* (OOPSLA 2025), and of Abdulla and others, *Efficient linearizability
-//! monitoring* (PLDI 2025). Removals without a result and indeterminate operations are ours. Exact;
-//! takes `O(n)` time and memory for n operations on one element.
+//! Source: sets are the simplest case in Lee and Mathur, *Efficient decrease-and-conquer
+//! linearizability monitoring* (OOPSLA 2025), and in Abdulla et al., *Efficient linearizability
+//! monitoring* (PLDI 2025). This module adds removals without a result and indeterminate
+//! operations. The result is exact. Takes `O(n)` time and memory for n operations on one element.
 
 #[cfg(test)]
 mod tests;
 mod whole;
 
-pub(crate) use whole::broken;
+pub(crate) use whole::find_violation;
 
-use super::{Kind, Ruling, Witness};
+use super::{AnomalyKind, FastPathResult, Witness};
 use crate::model::SetOp;
-use crate::timed::Timed;
+use crate::timed::TimedOp;
 
-/// Judges operations on one element, sorted by invocation. Returns `None` when it may have been
-/// added twice, or when an indeterminate operation has a result: the search is left for these, and
-/// is fast where an element has two states.
+/// Checks whether the operations on one element, sorted by invocation, are linearizable. Builds the
+/// linearization only if `with_order` is set.
+///
+/// Returns `None` if the element may have been added twice or an indeterminate add or removal has a
+/// result. The caller then falls back to the search, which is fast because an element has only two
+/// states.
 #[must_use]
-pub(crate) fn judge(ops: &[Timed<SetOp>], with_order: bool) -> Option<Ruling<SetOp>> {
-    let element = Element::collect(ops)?;
-    Some(match element.phases() {
-        Err((kind, mut concerned)) => {
+pub(crate) fn check(ops: &[TimedOp<SetOp>], with_order: bool) -> Option<FastPathResult<SetOp>> {
+    let element = ElementOps::from_ops(ops)?;
+    Some(match element.find_presence() {
+        Err((kind, mut involved)) => {
             let mut seen = Vec::new();
-            concerned.retain(|op| {
+            involved.retain(|op| {
                 !seen.contains(op) && {
                     seen.push(*op);
                     true
                 }
             });
-            let mut proof: Vec<_> = concerned.iter().map(|op| ops[*op as usize]).collect();
-            proof.sort_unstable_by_key(|timed| timed.call);
-            Ruling::Impossible(Witness {
+            let mut subhistory: Vec<_> = involved.iter().map(|op| ops[*op as usize]).collect();
+            subhistory.sort_unstable_by_key(|timed| timed.call);
+            FastPathResult::NotLinearizable(Witness {
                 kind,
-                ops: concerned,
-                proof,
+                ops: involved,
+                subhistory,
             })
         }
-        Ok(phases) if with_order => Ruling::Linearizable(element.order(&phases)),
-        Ok(_) => Ruling::Linearizable(Vec::new()),
+        Ok(presence) if with_order => FastPathResult::Linearizable(element.linearize(&presence)),
+        Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
 }
 
-/// Operations by function and result.
-struct Element<'a> {
-    ops: &'a [Timed<SetOp>],
-    /// The operation that added it.
+/// The indices of the operations on one element, grouped by type and result.
+struct ElementOps<'a> {
+    ops: &'a [TimedOp<SetOp>],
+    /// The operation that added the element.
     add: Option<u32>,
-    /// Operations that found it present.
+    /// The reads and adds that found the element present.
     present: Vec<u32>,
-    /// Operations that found it absent, and completed removals without a result.
+    /// The operations that found the element absent, and the completed removals without a result.
     absent: Vec<u32>,
-    /// A removal that found it present.
+    /// The first removal that found the element present.
     removal: Option<u32>,
-    /// Another removal that found it present.
+    /// Another removal that found the element present, which is a violation.
     second_removal: Option<u32>,
-    /// Removals without a result.
+    /// The removals that do not report whether the element was present.
     possible_removals: Vec<u32>,
 }
 
-/// When the element is present; `None` for never.
-type Phases = Option<Phase>;
+/// The interval in which the element is present, or `None` if it is never present.
+type Presence = Option<PresenceSpan>;
 
-/// The add and the removal, and which operations precede the add.
-struct Phase {
+/// The interval in which the element is present, delimited by its add and its removal.
+struct PresenceSpan {
     add: u32,
-    /// Operations that found the element absent precede the add if invoked before this position.
-    added: u32,
+    /// Operations that found the element absent are linearized before the add if they were invoked
+    /// before this position.
+    added_at: u32,
     removal: Option<u32>,
 }
 
-impl<'a> Element<'a> {
-    fn collect(ops: &'a [Timed<SetOp>]) -> Option<Self> {
+impl<'a> ElementOps<'a> {
+    fn from_ops(ops: &'a [TimedOp<SetOp>]) -> Option<Self> {
         let mut element = Self {
             ops,
             add: None,
@@ -93,12 +98,13 @@ impl<'a> Element<'a> {
         Some(element)
     }
 
-    fn classify(&mut self, id: u32, timed: &Timed<SetOp>) -> Option<()> {
+    fn classify(&mut self, id: u32, timed: &TimedOp<SetOp>) -> Option<()> {
         match timed.op {
             SetOp::Contains(_) if timed.is_indeterminate() => {}
-            SetOp::Add { was_new: Some(_) } | SetOp::Remove { was_there: Some(_) }
-                if timed.is_indeterminate() =>
-            {
+            SetOp::Add { was_new: Some(_) }
+            | SetOp::Remove {
+                was_present: Some(_),
+            } if timed.is_indeterminate() => {
                 return None;
             }
             SetOp::Contains(true)
@@ -112,10 +118,10 @@ impl<'a> Element<'a> {
             }
             SetOp::Contains(false)
             | SetOp::Remove {
-                was_there: Some(false),
+                was_present: Some(false),
             } => self.absent.push(id),
             SetOp::Remove {
-                was_there: Some(true),
+                was_present: Some(true),
             } => {
                 if self.removal.is_some() {
                     self.second_removal = Some(id);
@@ -123,7 +129,7 @@ impl<'a> Element<'a> {
                     self.removal = Some(id);
                 }
             }
-            SetOp::Remove { was_there: None } => {
+            SetOp::Remove { was_present: None } => {
                 self.possible_removals.push(id);
                 if !timed.is_indeterminate() {
                     self.absent.push(id);
@@ -133,88 +139,101 @@ impl<'a> Element<'a> {
         Some(())
     }
 
-    fn op(&self, id: u32) -> &Timed<SetOp> {
+    fn op(&self, id: u32) -> &TimedOp<SetOp> {
         &self.ops[id as usize]
     }
 
-    /// When the element can have been present.
-    fn phases(&self) -> Result<Phases, (Kind, Vec<u32>)> {
-        let witnesses = || self.present.iter().chain(&self.removal).copied();
+    /// Finds an interval in which the element can have been present, or returns the anomaly that
+    /// rules one out.
+    fn find_presence(&self) -> Result<Presence, (AnomalyKind, Vec<u32>)> {
+        let observers = || self.present.iter().chain(&self.removal).copied();
         let Some(add) = self.add else {
-            return witnesses()
+            return observers()
                 .next()
-                .map_or(Ok(None), |op| Err((Kind::ThinAir, vec![op])));
+                .map_or(Ok(None), |op| Err((AnomalyKind::ThinAirRead, vec![op])));
         };
-        if self.op(add).is_indeterminate() && witnesses().next().is_none() {
+        if self.op(add).is_indeterminate() && observers().next().is_none() {
             return Ok(None);
         }
         if let (Some(one), Some(other)) = (self.removal, self.second_removal) {
-            return Err((Kind::TakenTwice, vec![one, other, add]));
+            return Err((AnomalyKind::DuplicateTake, vec![one, other, add]));
         }
         let found = || self.present.iter().copied().chain([add]);
-        // Added before the first completion of these, removed after the last invocation.
+        // The element was added before `first` completed, and removed after `last` was invoked.
         let first = found().min_by_key(|id| self.op(*id).ret).unwrap_or(add);
         let last = found().max_by_key(|id| self.op(*id).call).unwrap_or(add);
         if self.op(first).precedes(self.op(add)) {
-            return Err((Kind::FutureRead, vec![first, add]));
+            return Err((AnomalyKind::FutureRead, vec![first, add]));
         }
         if let Some(removal) = self.removal {
             if self.op(removal).precedes(self.op(add)) {
-                return Err((Kind::TakenEarly, vec![removal, add]));
+                return Err((AnomalyKind::TakeBeforePut, vec![removal, add]));
             }
             if self.op(removal).precedes(self.op(last)) {
-                return Err((Kind::SeenAfterRemoval, vec![last, removal, add]));
+                return Err((AnomalyKind::SeenAfterRemoval, vec![last, removal, add]));
             }
         }
-        self.removed(add, first, last)
+        self.choose_removal(add, first, last)
     }
 
-    /// The phase that ends with a removal, if one is needed.
-    fn removed(&self, add: u32, first: u32, last: u32) -> Result<Phases, (Kind, Vec<u32>)> {
-        let (added, seen) = (self.op(first).ret, self.op(last).call);
-        let too_late = self.absent.iter().filter(|id| self.op(**id).call > added);
-        let missed = too_late.min_by_key(|id| self.op(**id).ret).copied();
+    /// Ends the presence interval with a removal, if the history requires one. Among the add and
+    /// the operations that found the element, `first` completed first and `last` was invoked last.
+    fn choose_removal(
+        &self,
+        add: u32,
+        first: u32,
+        last: u32,
+    ) -> Result<Presence, (AnomalyKind, Vec<u32>)> {
+        let (added_at, seen_at) = (self.op(first).ret, self.op(last).call);
+        let absent_after_add = self
+            .absent
+            .iter()
+            .filter(|id| self.op(**id).call > added_at);
+        let missed = absent_after_add.min_by_key(|id| self.op(**id).ret).copied();
         let Some(missed) = missed else {
             if self.removal.is_none() {
                 let removal = None;
-                return Ok(Some(Phase {
+                return Ok(Some(PresenceSpan {
                     add,
-                    added,
+                    added_at,
                     removal,
                 }));
             }
             return Ok(self
-                .candidates()
-                .find_map(|r| self.phase(add, added, seen, u32::MAX, r)));
+                .removal_candidates()
+                .find_map(|r| self.try_removal(add, added_at, seen_at, u32::MAX, r)));
         };
         let until = self.op(missed).ret;
-        let phase = self
-            .candidates()
-            .find_map(|r| self.phase(add, added, seen, until, r));
-        if phase.is_some() {
-            return Ok(phase);
+        let presence = self
+            .removal_candidates()
+            .find_map(|r| self.try_removal(add, added_at, seen_at, until, r));
+        if presence.is_some() {
+            return Ok(presence);
         }
-        let mut concerned = vec![missed, first];
-        // A removal would have been in time without the last operation that found the element.
+        let mut involved = vec![missed, first];
+        // Include `last` only if some removal would explain the history without it.
         let seen_first = self.op(add).call.max(self.op(first).call);
-        let might = |r: u32| self.phase(add, added, seen_first, until, r).is_some();
-        if self.candidates().any(might) {
-            concerned.push(last);
+        let would_fit = |r: u32| {
+            self.try_removal(add, added_at, seen_first, until, r)
+                .is_some()
+        };
+        if self.removal_candidates().any(would_fit) {
+            involved.push(last);
         }
-        let is_seen_later = until <= seen;
-        concerned.push(add);
-        concerned.extend(self.removal);
+        let is_seen_later = until <= seen_at;
+        involved.push(add);
+        involved.extend(self.removal);
         let is_removal = self.possible_removals.contains(&missed);
         let kind = match (is_removal, is_seen_later) {
-            (true, true) => Kind::SeenAfterRemoval,
-            (true, false) => Kind::TakenTwice,
-            (false, _) => Kind::MissedValue,
+            (true, true) => AnomalyKind::SeenAfterRemoval,
+            (true, false) => AnomalyKind::DuplicateTake,
+            (false, _) => AnomalyKind::MissedValue,
         };
-        Err((kind, concerned))
+        Err((kind, involved))
     }
 
-    /// Removals that may have taken effect.
-    fn candidates(&self) -> impl Iterator<Item = u32> {
+    /// Returns the removals that may have removed the element.
+    fn removal_candidates(&self) -> impl Iterator<Item = u32> {
         let possible_removals: &[u32] = if self.removal.is_some() {
             &[]
         } else {
@@ -225,39 +244,51 @@ impl<'a> Element<'a> {
             .chain(possible_removals.iter().copied())
     }
 
-    /// The phase that ends with this removal, as early as possible.
-    fn phase(&self, add: u32, added: u32, seen: u32, until: u32, removal: u32) -> Phases {
+    /// Returns the presence interval that ends with `removal` as early as possible. The removal
+    /// must take effect after `seen_at` and before `until`. Returns `None` if it cannot.
+    fn try_removal(
+        &self,
+        add: u32,
+        added_at: u32,
+        seen_at: u32,
+        until: u32,
+        removal: u32,
+    ) -> Presence {
         let timed = self.op(removal);
-        let after = timed.call.max(seen);
+        let after = timed.call.max(seen_at);
         let removal = Some(removal);
-        // Removed before any operation must have found it: it was present for a moment only.
-        if after < timed.ret.min(added) {
-            let added = after + 1;
-            return Some(Phase {
+        // The removal can take effect before the add's deadline, so the element needs to be present
+        // for only an instant.
+        if after < timed.ret.min(added_at) {
+            let added_at = after + 1;
+            return Some(PresenceSpan {
                 add,
-                added,
+                added_at,
                 removal,
             });
         }
-        let is_possible = after.max(added) < timed.ret.min(until);
-        is_possible.then_some(Phase {
+        let is_possible = after.max(added_at) < timed.ret.min(until);
+        is_possible.then_some(PresenceSpan {
             add,
-            added,
+            added_at,
             removal,
         })
     }
 
-    fn order(&self, phases: &Phases) -> Vec<u32> {
-        let Some(phase) = phases else {
+    fn linearize(&self, presence: &Presence) -> Vec<u32> {
+        let Some(interval) = presence else {
             return self.absent.clone();
         };
-        let others = self.absent.iter().filter(|id| Some(**id) != phase.removal);
+        let others = self
+            .absent
+            .iter()
+            .filter(|id| Some(**id) != interval.removal);
         let (before, after): (Vec<u32>, Vec<u32>) =
-            others.partition(|id| self.op(**id).call < phase.added);
+            others.partition(|id| self.op(**id).call < interval.added_at);
         let mut order = before;
-        order.push(phase.add);
+        order.push(interval.add);
         order.extend(&self.present);
-        order.extend(phase.removal);
+        order.extend(interval.removal);
         order.extend(after);
         order
     }

@@ -1,38 +1,44 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the set element fast path against a brute-force linearizability check, and verifies its
+//! witnesses.
 
 use rand::RngExt;
 
 use super::*;
 use crate::model::{Model, SetElement};
-use crate::oracle::{Random, Shape, is_linearizable, one_in};
-use crate::rules::agreement::{assert_all_met, compare};
+use crate::oracle::{HistoryShape, SeededRng, is_linearizable, one_in};
+use crate::rules::agreement::{assert_outcomes, compare_with_oracle};
 use crate::timed::NEVER;
 
-/// Up to one add, or rarely two. Some results are wrong, some are missing.
-fn history(random: &mut Random) -> Vec<Timed<SetOp>> {
-    let (mut is_there, mut is_added) = (false, false);
-    let answers = !one_in(random, 3);
-    let mut ops = Shape::draw(random).fill(random, |random, is_known, has_effect| {
-        let answer = |answer: bool| (is_known && answers).then_some(answer);
-        let op = match random.random_range(0..6) {
-            0..2 if !is_added || one_in(random, 20) => SetOp::Add {
-                was_new: answer(!is_there),
-            },
-            0..3 => SetOp::Remove {
-                was_there: answer(is_there),
-            },
-            _ => SetOp::Contains(is_there),
-        };
-        is_added |= matches!(op, SetOp::Add { .. });
-        if has_effect {
-            is_there = SetElement.step(&is_there, &op).unwrap_or(is_there);
-        }
-        op
-    });
+/// Generates a history that usually has at most one add. Results may be missing, and one may be
+/// corrupted.
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<SetOp>> {
+    let (mut is_present, mut is_added) = (false, false);
+    let has_results = !one_in(random, 3);
+    let mut ops =
+        HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
+            let answer = |answer: bool| (is_known && has_results).then_some(answer);
+            let op = match random.random_range(0..6) {
+                0..2 if !is_added || one_in(random, 20) => SetOp::Add {
+                    was_new: answer(!is_present),
+                },
+                0..3 => SetOp::Remove {
+                    was_present: answer(is_present),
+                },
+                _ => SetOp::Contains(is_present),
+            };
+            is_added |= matches!(op, SetOp::Add { .. });
+            if has_effect {
+                is_present = SetElement.step(&is_present, &op).unwrap_or(is_present);
+            }
+            op
+        });
     if one_in(random, 2) {
         let at = random.random_range(0..ops.len());
         match &mut ops[at].op {
-            SetOp::Add { was_new: answer } | SetOp::Remove { was_there: answer } => {
+            SetOp::Add { was_new: answer }
+            | SetOp::Remove {
+                was_present: answer,
+            } => {
                 *answer = answer.map(|answer| !answer);
             }
             SetOp::Contains(found) => *found = !*found,
@@ -42,9 +48,9 @@ fn history(random: &mut Random) -> Vec<Timed<SetOp>> {
 }
 
 #[test]
-fn sets_agree_with_the_definition() {
-    let counts = compare(&SetElement, history, judge);
-    assert_all_met(
+fn agrees_with_oracle() {
+    let counts = compare_with_oracle(&SetElement, generate_history, check);
+    assert_outcomes(
         &counts,
         &[
             "left to the search",
@@ -63,12 +69,12 @@ fn sets_agree_with_the_definition() {
     );
 }
 
-fn timed(call: u32, ret: u32, op: SetOp) -> Timed<SetOp> {
-    Timed { call, ret, op }
+fn timed(call: u32, ret: u32, op: SetOp) -> TimedOp<SetOp> {
+    TimedOp { call, ret, op }
 }
 
 #[test]
-fn an_element_that_was_there_and_was_missed() {
+fn detects_read_that_misses_present_element() {
     let add = SetOp::Add {
         was_new: Some(true),
     };
@@ -77,61 +83,66 @@ fn an_element_that_was_there_and_was_missed() {
         timed(2, 3, SetOp::Contains(true)),
         timed(4, 5, SetOp::Contains(false)),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("it was missed");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("the last read missed the element");
     };
     assert_eq!(
         (witness.kind, &witness.ops[..]),
-        (Kind::MissedValue, &[2, 0][..])
+        (AnomalyKind::MissedValue, &[2, 0][..])
     );
-    // An indeterminate removal.
-    ops.insert(2, timed(3, NEVER, SetOp::Remove { was_there: None }));
+    // An indeterminate removal explains the missing element.
+    ops.insert(2, timed(3, NEVER, SetOp::Remove { was_present: None }));
     assert_eq!(
-        judge(&ops, true),
-        Some(Ruling::Linearizable(vec![0, 1, 2, 3]))
+        check(&ops, true),
+        Some(FastPathResult::Linearizable(vec![0, 1, 2, 3]))
     );
 }
 
 #[test]
-fn a_removal_that_came_before_it_was_seen_last_is_proof_with_that() {
-    let timed = |call, ret, op| Timed { call, ret, op };
-    let removes = |was_there| SetOp::Remove { was_there };
+fn witness_includes_last_read_after_removal() {
+    let timed = |call, ret, op| TimedOp { call, ret, op };
+    let remove = |was_there| SetOp::Remove {
+        was_present: was_there,
+    };
     let add = SetOp::Add {
         was_new: Some(true),
     };
     let ops = [
-        timed(0, NEVER, removes(None)),
-        timed(1, 9, removes(Some(true))),
+        timed(0, NEVER, remove(None)),
+        timed(1, 9, remove(Some(true))),
         timed(2, 3, add),
-        timed(4, 6, removes(Some(false))),
-        timed(7, 11, removes(Some(false))),
+        timed(4, 6, remove(Some(false))),
+        timed(7, 11, remove(Some(false))),
         timed(8, 13, SetOp::Contains(true)),
-        timed(10, 12, removes(Some(false))),
+        timed(10, 12, remove(Some(false))),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("it was there after it had been missed");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("the element was found after it was reported absent");
     };
-    assert!(!is_linearizable(&SetElement, &witness.proof), "{witness:?}");
+    assert!(
+        !is_linearizable(&SetElement, &witness.subhistory),
+        "{witness:?}"
+    );
 }
 
 #[test]
-fn an_answer_without_an_end_is_left_to_the_search() {
-    let ops = [true, false].map(|answer| {
+fn indeterminate_op_with_result_falls_back_to_search() {
+    let ops = [true, false].map(|result| {
         [
             SetOp::Add {
-                was_new: Some(answer),
+                was_new: Some(result),
             },
             SetOp::Remove {
-                was_there: Some(answer),
+                was_present: Some(result),
             },
         ]
     });
     for op in ops.concat() {
-        let timed = Timed {
+        let timed = TimedOp {
             call: 0,
             ret: NEVER,
             op,
         };
-        assert_eq!(judge(&[timed], false), None, "{op:?}");
+        assert_eq!(check(&[timed], false), None, "{op:?}");
     }
 }

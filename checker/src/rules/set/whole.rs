@@ -1,76 +1,78 @@
-//! A necessary condition for sets that are read whole: the operations on each value are
-//! linearizable.
+//! A necessary condition for sets whose reads return all elements: the operations on each
+//! individual value are linearizable.
 //!
-//! A read of the set reports for every value whether it is present. Not sufficient, as
-//! linearizations of single values need not agree on one order. Takes `O(n m)` time for n
-//! operations and m values, and is skipped above a limit.
+//! A read of the whole set acts as a membership test for every value. The condition is not
+//! sufficient, because the linearizations of different values may not agree on one order. Takes
+//! `O(n m)` time for n operations and m values, and is skipped if that product is too large.
 
 use std::hash::Hash;
 
 use rustc_hash::FxHashSet;
 
-use crate::model::{SetOp, WholeSetOp};
-use crate::rules::{Ruling, Witness};
-use crate::timed::Timed;
+use crate::model::{FullSetOp, SetOp};
+use crate::rules::{FastPathResult, Witness};
+use crate::timed::TimedOp;
 
-/// Maximum number of values times operations.
-const MOST: usize = 1 << 24;
+/// The check is skipped if the number of values times the number of operations exceeds this limit.
+const MAX_COST: usize = 1 << 24;
 
-/// The witness of a contradiction about one value. Operations are sorted by invocation.
+/// Finds a value whose operations are not linearizable. `ops` must be sorted by invocation. Returns
+/// `None` if no violation is found or the history is too large.
 #[must_use]
-pub(crate) fn broken<V: Copy + Ord + Hash>(
-    ops: &[Timed<WholeSetOp<V>>],
-) -> Option<Witness<WholeSetOp<V>>> {
+pub(crate) fn find_violation<V: Copy + Ord + Hash>(
+    ops: &[TimedOp<FullSetOp<V>>],
+) -> Option<Witness<FullSetOp<V>>> {
     let changed = ops.iter().filter_map(|timed| match timed.op {
-        WholeSetOp::To(value, _) => Some(value),
-        WholeSetOp::Read(_) => None,
+        FullSetOp::Element(value, _) => Some(value),
+        FullSetOp::Read(_) => None,
     });
-    let mut known: FxHashSet<V> = FxHashSet::default();
-    let values: Vec<V> = changed.filter(|value| known.insert(*value)).collect();
-    if values.len().saturating_mul(ops.len()) > MOST {
+    let mut seen: FxHashSet<V> = FxHashSet::default();
+    let values: Vec<V> = changed.filter(|value| seen.insert(*value)).collect();
+    if values.len().saturating_mul(ops.len()) > MAX_COST {
         return None;
     }
-    values.into_iter().find_map(|value| of_value(ops, value))
+    values.into_iter().find_map(|value| check_value(ops, value))
 }
 
-fn of_value<V: Copy + Ord>(
-    ops: &[Timed<WholeSetOp<V>>],
+/// Projects the history onto `value` and checks it with the single-element fast path.
+fn check_value<V: Copy + Ord>(
+    ops: &[TimedOp<FullSetOp<V>>],
     value: V,
-) -> Option<Witness<WholeSetOp<V>>> {
-    let (mut numbers, mut part) = (Vec::new(), Vec::new());
-    for (number, Timed { call, ret, op }) in (0..).zip(ops) {
+) -> Option<Witness<FullSetOp<V>>> {
+    let (mut indices, mut projection) = (Vec::new(), Vec::new());
+    for (index, TimedOp { call, ret, op }) in (0..).zip(ops) {
         let op = match op {
-            WholeSetOp::To(other, _) if *other != value => continue,
-            WholeSetOp::To(_, op) => *op,
-            WholeSetOp::Read(found) => SetOp::Contains(found.binary_search(&value).is_ok()),
+            FullSetOp::Element(other, _) if *other != value => continue,
+            FullSetOp::Element(_, op) => *op,
+            FullSetOp::Read(found) => SetOp::Contains(found.binary_search(&value).is_ok()),
         };
         let (call, ret) = (*call, *ret);
-        numbers.push(number);
-        part.push(Timed { call, ret, op });
+        indices.push(index);
+        projection.push(TimedOp { call, ret, op });
     }
-    let Ruling::Impossible(witness) = super::judge(&part, false)? else {
+    let FastPathResult::NotLinearizable(witness) = super::check(&projection, false)? else {
         return None;
     };
-    let ops_of_value = witness.ops.iter().map(|op| numbers[*op as usize]);
-    let mut concerned: Vec<u32> = ops_of_value.clone().collect();
-    concerned.sort_unstable();
-    // Reads are restricted to this value.
-    let only = |op: &u32| {
-        let Timed { call, ret, op } = &ops[*op as usize];
+    let witness_ops = witness.ops.iter().map(|op| indices[*op as usize]);
+    let mut involved: Vec<u32> = witness_ops.clone().collect();
+    involved.sort_unstable();
+    // Remove all other values from the reads in the witness.
+    let restrict_op = |op: &u32| {
+        let TimedOp { call, ret, op } = &ops[*op as usize];
         let op = match op {
-            WholeSetOp::Read(found) => {
+            FullSetOp::Read(found) => {
                 let found = found.iter().copied().filter(|found| *found == value);
-                WholeSetOp::Read(found.collect())
+                FullSetOp::Read(found.collect())
             }
             to => to.clone(),
         };
         let (call, ret) = (*call, *ret);
-        Timed { call, ret, op }
+        TimedOp { call, ret, op }
     };
     Some(Witness {
         kind: witness.kind,
-        ops: ops_of_value.collect(),
-        proof: concerned.iter().map(only).collect(),
+        ops: witness_ops.collect(),
+        subhistory: involved.iter().map(restrict_op).collect(),
     })
 }
 
@@ -79,29 +81,30 @@ mod tests {
     use rand::RngExt;
 
     use super::*;
-    use crate::model::{Model, WholeSet};
-    use crate::oracle::{Random, Shape, one_in};
-    use crate::rules::agreement::{assert_all_met, compare};
+    use crate::model::{FullSet, Model};
+    use crate::oracle::{HistoryShape, SeededRng, one_in};
+    use crate::rules::agreement::{assert_outcomes, compare_with_oracle};
 
-    /// Values are added and removed. Some results are wrong.
-    fn history(random: &mut Random) -> Vec<Timed<WholeSetOp<u8>>> {
-        let set = WholeSet::default();
-        let mut held = Vec::new();
-        let mut ops = Shape::draw(random).fill(random, |random, _, has_effect| {
-            let op = match random.random_range(0..5) {
-                0 | 1 => return WholeSetOp::Read(held.clone().into()),
-                2 => SetOp::Remove { was_there: None },
-                _ => SetOp::Add { was_new: None },
-            };
-            let op = WholeSetOp::To(random.random_range(1..5), op);
-            if has_effect {
-                held = set.step(&held, &op).unwrap_or_default();
-            }
-            op
-        });
+    /// Generates a history of adds, removals and reads. One read may be corrupted.
+    fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<FullSetOp<u8>>> {
+        let set = FullSet::default();
+        let mut state = Vec::new();
+        let mut ops =
+            HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
+                let op = match random.random_range(0..5) {
+                    0 | 1 => return FullSetOp::Read(state.clone().into()),
+                    2 => SetOp::Remove { was_present: None },
+                    _ => SetOp::Add { was_new: None },
+                };
+                let op = FullSetOp::Element(random.random_range(1..5), op);
+                if has_effect {
+                    state = set.step(&state, &op).unwrap_or_default();
+                }
+                op
+            });
         if one_in(random, 2) {
             let at = random.random_range(0..ops.len());
-            if let WholeSetOp::Read(found) = &mut ops[at].op {
+            if let FullSetOp::Read(found) = &mut ops[at].op {
                 *found = (1..5).filter(|_| one_in(random, 3)).collect();
             }
         }
@@ -109,17 +112,17 @@ mod tests {
     }
 
     #[test]
-    fn what_it_finds_is_impossible() {
-        let counts = compare(&WholeSet::default(), history, |ops, _| {
-            broken(ops).map(Ruling::Impossible)
+    fn violations_are_not_linearizable() {
+        let counts = compare_with_oracle(&FullSet::default(), generate_history, |ops, _| {
+            find_violation(ops).map(FastPathResult::NotLinearizable)
         });
-        let ways = [
+        let expected = [
             "future-read",
             "left to the search",
             "missed-value",
             "seen-after-removal",
             "thin-air-read",
         ];
-        assert_all_met(&counts, &ways);
+        assert_outcomes(&counts, &expected);
     }
 }

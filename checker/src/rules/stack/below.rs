@@ -1,96 +1,101 @@
-//! Deadlines of lost values in a stack: they were popped before any value below them.
+//! Deadlines for popping lost values, which were pushed but have no known pop. A lost value must be
+//! popped before every value below it.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::rules::container_rule::Due;
-use crate::rules::pairs::Value;
+use crate::rules::container_rule::Deadline;
+use crate::rules::pairs::ValueOps;
 use crate::rules::segments::Segments;
-use crate::rules::soonest::Soonest;
+use crate::rules::soonest::SuffixMinTree;
 use crate::timed::NEVER;
 
-/// Deadlines of lost values above one that was certainly present during their whole push.
-pub(super) fn certainly(values: &[Value]) -> Vec<Due> {
-    let mut below = Soonest::at(values.iter().map(|value| value.take_call));
-    let mut there: Vec<u32> = places(values, Value::stays);
-    there.sort_unstable_by_key(|at| values[*at as usize].put_ret);
-    let mut there = there.into_iter().peekable();
-    // In the order of invocation.
-    let lost = places(values, |value| value.take.is_none()).into_iter();
-    let due = lost.filter_map(|lost| {
+/// Returns the deadlines that hold in every linearization. A lost value has one if another value
+/// was definitely present throughout its push.
+pub(super) fn definite_deadlines(values: &[ValueOps]) -> Vec<Deadline> {
+    let mut below = SuffixMinTree::new(values.iter().map(|value| value.take_call));
+    let mut present: Vec<u32> = matching_indices(values, ValueOps::has_presence_interval);
+    present.sort_unstable_by_key(|at| values[*at as usize].put_ret);
+    let mut present = present.into_iter().peekable();
+    // Values are sorted by the invocation of their push, which the sweep below relies on.
+    let lost = matching_indices(values, |value| value.take.is_none()).into_iter();
+    let deadlines = lost.filter_map(|lost| {
         let value = values[lost as usize];
-        while let Some(at) = there.next_if(|at| values[*at as usize].put_ret < value.put_call) {
+        while let Some(at) = present.next_if(|at| values[*at as usize].put_ret < value.put_call) {
             let other = values[at as usize];
-            below.add(other.take_call, other.take_ret, at);
+            below.insert(other.take_call, other.take_ret, at);
         }
-        let (before, other) = below.from(value.put_ret)?;
-        Some(Due {
+        let (before, other) = below.suffix_min(value.put_ret)?;
+        Some(Deadline {
             lost,
             before,
             other,
         })
     });
-    due.collect()
+    deadlines.collect()
 }
 
-/// Deadlines of lost values that are above another one whenever they were pushed, if each was
-/// pushed when that gives the latest deadline.
-pub(super) fn at_latest(values: &[Value]) -> Vec<Due> {
-    let mut there = places(values, |value| value.stays() && value.take.is_some());
-    there.sort_unstable_by_key(|at| values[*at as usize].put_ret);
-    let ends = there.iter().map(|at| values[*at as usize]);
+/// Returns the deadlines that apply if each lost value is pushed at the time that gives it the
+/// latest deadline. A value that can be pushed while no popped value is definitely present has
+/// none.
+pub(super) fn latest_deadlines(values: &[ValueOps]) -> Vec<Deadline> {
+    let mut present = matching_indices(values, |value| {
+        value.has_presence_interval() && value.take.is_some()
+    });
+    present.sort_unstable_by_key(|at| values[*at as usize].put_ret);
+    let ends = present.iter().map(|at| values[*at as usize]);
     let ends = ends.flat_map(|value| [value.put_ret, value.take_call]);
-    let segments = Segments::between(ends.collect());
-    // By segment: the value that is popped first, of those certainly present. A segment tree of
-    // maxima.
+    let segments = Segments::from_boundaries(ends.collect());
+    // A segment tree of maxima. Each leaf holds the earliest pop completion among the values that
+    // are definitely present in that segment.
     let size = segments.count();
-    let mut first = vec![(NEVER, NEVER); 2 * size];
-    let mut open = BinaryHeap::new();
-    let mut there = there.into_iter().peekable();
+    let mut tree = vec![(NEVER, NEVER); 2 * size];
+    let mut active = BinaryHeap::new();
+    let mut present = present.into_iter().peekable();
     for segment in 0..size {
-        let now = segments.first(segment);
-        while let Some(at) = there.next_if(|at| values[*at as usize].put_ret <= now) {
-            open.push(Reverse((values[at as usize].take_ret, at)));
+        let now = segments.first_position(segment);
+        while let Some(at) = present.next_if(|at| values[*at as usize].put_ret <= now) {
+            active.push(Reverse((values[at as usize].take_ret, at)));
         }
-        let is_over = |at: u32| values[at as usize].take_call <= now;
-        while open.peek().is_some_and(|Reverse((_, at))| is_over(*at)) {
-            open.pop();
+        let has_ended = |at: u32| values[at as usize].take_call <= now;
+        while active.peek().is_some_and(|Reverse((_, at))| has_ended(*at)) {
+            active.pop();
         }
-        if let Some(Reverse(soonest)) = open.peek() {
-            first[size + segment] = *soonest;
+        if let Some(Reverse(earliest)) = active.peek() {
+            tree[size + segment] = *earliest;
         }
     }
     for at in (1..size).rev() {
-        first[at] = first[2 * at].max(first[2 * at + 1]);
+        tree[at] = tree[2 * at].max(tree[2 * at + 1]);
     }
-    let lost = places(values, |value| value.take.is_none()).into_iter();
-    let due = lost.filter_map(|lost| {
+    let lost = matching_indices(values, |value| value.take.is_none()).into_iter();
+    let deadlines = lost.filter_map(|lost| {
         let value = values[lost as usize];
-        let mut from = size + segments.at(value.put_call);
-        let mut until = size + segments.at(value.put_ret - 1) + 1;
+        let mut from = size + segments.locate(value.put_call);
+        let mut until = size + segments.locate(value.put_ret - 1) + 1;
         let mut last = (0, 0);
         while from < until {
             if from % 2 == 1 {
-                last = last.max(first[from]);
+                last = last.max(tree[from]);
                 from += 1;
             }
             if until % 2 == 1 {
                 until -= 1;
-                last = last.max(first[until]);
+                last = last.max(tree[until]);
             }
             (from, until) = (from / 2, until / 2);
         }
         let (before, other) = last;
-        (before != NEVER).then_some(Due {
+        (before != NEVER).then_some(Deadline {
             lost,
             before,
             other,
         })
     });
-    due.collect()
+    deadlines.collect()
 }
 
-fn places(values: &[Value], is_one: impl Fn(&Value) -> bool) -> Vec<u32> {
-    let all = (0..).zip(values).filter(|(_, value)| is_one(value));
+fn matching_indices(values: &[ValueOps], predicate: impl Fn(&ValueOps) -> bool) -> Vec<u32> {
+    let all = (0..).zip(values).filter(|(_, value)| predicate(value));
     all.map(|(at, _)| at).collect()
 }

@@ -1,63 +1,78 @@
-//! Removes values from the history of a stack, as long as there is one that blocks no other.
+//! Repeatedly removes values that block no other value from a stack history.
 
 use std::collections::BTreeSet;
 
-use super::coverage::{Coverage, Stabbed};
-use crate::rules::pairs::Value;
+use super::coverage::{Coverage, StabbingTree};
+use crate::rules::pairs::ValueOps;
 use crate::rules::segments::Segments;
 use crate::timed::NEVER;
 
-/// The state of the removal.
-pub(super) struct Clearing<'a> {
-    /// Values that are certainly present for some time. All others block none.
-    values: Vec<&'a Value>,
+/// The state and result of eliminating values from a stack history.
+pub(super) struct Elimination<'a> {
+    /// The values that are definitely present for some interval. The other values cannot block
+    /// anything.
+    values: Vec<&'a ValueOps>,
     segments: Segments,
-    /// By value: number of its operations, push and pop, that can take effect on an empty stack.
-    found: Vec<u8>,
-    /// Removed values, in order.
-    taken_out: Vec<TakenOut>,
-    /// Segments in which the stack can be empty. Kept for a linearization only.
-    empty: Option<BTreeSet<u32>>,
+    /// For each value, how many of its two operations (push and pop) can take effect at the bottom
+    /// of the stack.
+    unblocked_ops: Vec<u8>,
+    /// The removed values, in order of removal.
+    removals: Vec<Removal>,
+    /// The segments in which the stack can be empty. Tracked only if a linearization is requested.
+    empty_segments: Option<BTreeSet<u32>>,
 }
 
-/// A value that blocked no other, and the positions just after which it is pushed and popped.
-pub(super) struct TakenOut {
+/// A value that was eliminated, with the positions after which it is pushed and popped.
+pub(super) struct Removal {
     pub(super) value: u32,
-    pub(super) pushed: u32,
-    pub(super) popped: u32,
+    pub(super) pushed_at: u32,
+    pub(super) popped_at: u32,
 }
 
-impl<'a> Clearing<'a> {
-    pub(super) fn run(values: &'a [Value], with_order: bool) -> Self {
-        let values: Vec<&Value> = values.iter().filter(|value| value.stays()).collect();
+impl<'a> Elimination<'a> {
+    /// Eliminates as many of `values` as possible. Records push and pop positions only if
+    /// `with_order` is set.
+    pub(super) fn run(values: &'a [ValueOps], with_order: bool) -> Self {
+        let values: Vec<&ValueOps> = values
+            .iter()
+            .filter(|value| value.has_presence_interval())
+            .collect();
         let ends = values
             .iter()
             .flat_map(|value| [value.put_ret, value.take_call]);
-        let mut clearing = Self {
-            segments: Segments::between(ends.collect()),
-            found: vec![0; values.len()],
-            taken_out: Vec::with_capacity(values.len()),
-            empty: with_order.then(BTreeSet::new),
+        let mut elimination = Self {
+            segments: Segments::from_boundaries(ends.collect()),
+            unblocked_ops: vec![0; values.len()],
+            removals: Vec::with_capacity(values.len()),
+            empty_segments: with_order.then(BTreeSet::new),
             values,
         };
-        clearing.take_out();
-        clearing
+        elimination.eliminate();
+        elimination
     }
 
-    fn take_out(&mut self) {
-        let stays: Vec<(u32, u32)> = self.values.iter().map(|value| self.stay(value)).collect();
-        let mut coverage = Coverage::new(self.segments.count(), &stays);
-        let mut open = Stabbed::new(self.values.iter().flat_map(|value| self.moves(value)));
+    fn eliminate(&mut self) {
+        let ranges: Vec<(u32, u32)> = self
+            .values
+            .iter()
+            .map(|value| self.presence_range(value))
+            .collect();
+        let mut coverage = Coverage::new(self.segments.count(), &ranges);
+        let mut blocked_ops = StabbingTree::new(
+            self.values
+                .iter()
+                .flat_map(|value| self.push_and_pop_ranges(value)),
+        );
         let mut ready: Vec<u32> = Vec::new();
         loop {
-            while let Some(segment) = coverage.take_free() {
-                if let Some(empty) = &mut self.empty {
+            while let Some(segment) = coverage.pop_uncovered() {
+                if let Some(empty) = &mut self.empty_segments {
                     empty.insert(segment);
                 }
-                while let Some(of) = open.take(segment) {
-                    let value = of / 2;
-                    self.found[value as usize] += 1;
-                    if self.found[value as usize] == 2 {
+                while let Some(range_id) = blocked_ops.pop_containing(segment) {
+                    let value = range_id / 2;
+                    self.unblocked_ops[value as usize] += 1;
+                    if self.unblocked_ops[value as usize] == 2 {
                         ready.push(value);
                     }
                 }
@@ -66,60 +81,63 @@ impl<'a> Clearing<'a> {
                 return;
             }
             for value in ready.drain(..) {
-                let (from, until) = stays[value as usize];
+                let (from, until) = ranges[value as usize];
                 coverage.uncover(from, until);
-                self.note(value, from, until);
+                self.record_removal(value, from, until);
             }
         }
     }
 
-    /// The segments in which a value is certainly present, exclusive of the end.
-    fn stay(&self, value: &Value) -> (u32, u32) {
-        let [from, until] = [value.put_ret, value.take_call].map(|end| self.segments.at(end));
+    /// Returns the half-open range of segments in which `value` is definitely present.
+    fn presence_range(&self, value: &ValueOps) -> (u32, u32) {
+        let [from, until] = [value.put_ret, value.take_call].map(|end| self.segments.locate(end));
         (from as u32, until as u32)
     }
 
-    /// The segments in which a value may be pushed, and those in which it may be popped.
-    fn moves(&self, value: &Value) -> [(u32, u32); 2] {
-        let (pushed, popped) = self.stay(value);
+    /// Returns the inclusive ranges of segments in which `value` can be pushed and popped.
+    fn push_and_pop_ranges(&self, value: &ValueOps) -> [(u32, u32); 2] {
+        let (pushed, popped) = self.presence_range(value);
         let last = match value.take_ret {
             NEVER => NEVER,
             ret => ret - 1,
         };
-        let [first, last] = [value.put_call, last].map(|end| self.segments.at(end) as u32);
+        let [first, last] = [value.put_call, last].map(|end| self.segments.locate(end) as u32);
         [(first, pushed - 1), (popped, last)]
     }
 
-    /// Records a removed value: pushed as late, and popped as early, as the stack can be empty.
-    fn note(&mut self, value: u32, from: u32, until: u32) {
-        let mut noted = TakenOut {
+    /// Records the removal of a value. It is pushed at the last time the stack can be empty before
+    /// segment `from`, and popped at the first such time from segment `until` on.
+    fn record_removal(&mut self, value: u32, from: u32, until: u32) {
+        let mut removal = Removal {
             value,
-            pushed: 0,
-            popped: 0,
+            pushed_at: 0,
+            popped_at: 0,
         };
-        if let Some(empty) = &self.empty {
+        if let Some(empty) = &self.empty_segments {
             let before = empty.range(..from).next_back();
             let after = empty.range(until..).next();
-            noted.pushed = before.map_or(0, |segment| self.segments.last(*segment as usize));
-            noted.popped = after.map_or(0, |segment| self.segments.first(*segment as usize));
+            removal.pushed_at =
+                before.map_or(0, |segment| self.segments.last_position(*segment as usize));
+            removal.popped_at =
+                after.map_or(0, |segment| self.segments.first_position(*segment as usize));
         }
-        self.taken_out.push(noted);
+        self.removals.push(removal);
     }
 
-    /// A value by its number.
-    pub(super) fn value(&self, number: u32) -> &'a Value {
-        self.values[number as usize]
+    /// Returns the value that a `Removal` refers to by `index`.
+    pub(super) fn value(&self, index: u32) -> &'a ValueOps {
+        self.values[index as usize]
     }
 
-    /// Removed values, in order.
-    pub(super) fn taken_out(&self) -> &[TakenOut] {
-        &self.taken_out
+    /// Returns the removed values, in order of removal.
+    pub(super) fn removals(&self) -> &[Removal] {
+        &self.removals
     }
 
-    /// Values that block each other.
-    pub(super) fn left(&self) -> Vec<Value> {
-        let left = self.values.iter().zip(&self.found);
-        let left = left.filter(|(_, found)| **found < 2);
-        left.map(|(value, _)| **value).collect()
+    /// Returns the values that could not be removed because they block each other.
+    pub(super) fn remaining(&self) -> Vec<ValueOps> {
+        let values = self.values.iter().zip(&self.unblocked_ops);
+        let remaining = values.filter(|(_, count)| **count < 2);
+        remaining.map(|(value, _)| **value).collect()
     }
 }

@@ -1,135 +1,140 @@
-//! Segments in which the stack can be empty, and the pushes and pops that can take effect there.
+//! Segment trees that find the segments in which the stack can be empty, and the pushes and pops
+//! that overlap them.
 
-/// Marks a taken segment: more than any number of values.
-const TAKEN: u32 = 1 << 31;
+/// The count assigned to a segment that was already returned. It exceeds any real count.
+const CONSUMED: u32 = 1 << 31;
 
-/// Number of values that are certainly present in each segment: a segment tree of minima.
+/// The number of values that are definitely present in each segment, stored as a segment tree with
+/// range updates and minimum queries.
 pub(super) struct Coverage {
-    /// Number of leaves.
+    /// The number of leaves, a power of two.
     size: usize,
     nodes: Vec<Node>,
 }
 
-/// A node: a range of segments.
+/// A segment tree node, which covers a range of segments.
 #[derive(Debug, Clone, Copy, Default)]
 struct Node {
-    /// The minimum of its children, plus `all`.
-    least: u32,
-    /// Number of values that cover all of it, but not all of its parent.
-    all: u32,
+    /// The minimum of the node's children, plus `delta`.
+    min: u32,
+    /// The adjustment that applies to the node's whole range, as a wrapping negative number.
+    delta: u32,
 }
 
 impl Coverage {
-    pub(super) fn new(segments: usize, stays: &[(u32, u32)]) -> Self {
+    /// Creates a tree with the given number of segments, in which each half-open range of `ranges`
+    /// is covered once.
+    pub(super) fn new(segments: usize, ranges: &[(u32, u32)]) -> Self {
         let size = segments.next_power_of_two();
         let mut change = vec![0i32; segments + 1];
-        for (from, until) in stays {
+        for (from, until) in ranges {
             change[*from as usize] += 1;
             change[*until as usize] -= 1;
         }
         let mut nodes = vec![Node::default(); 2 * size];
         nodes[size..].fill(Node {
-            least: TAKEN,
-            all: 0,
+            min: CONSUMED,
+            delta: 0,
         });
         let mut count = 0;
         for (node, change) in nodes[size..size + segments].iter_mut().zip(change) {
             count += change;
-            node.least = count as u32;
+            node.min = count as u32;
         }
         let mut coverage = Self { size, nodes };
         for at in (1..size).rev() {
-            coverage.renew(at);
+            coverage.update(at);
         }
         coverage
     }
 
-    /// Takes a segment in which no value is certainly present. Returns each segment once.
-    pub(super) fn take_free(&mut self) -> Option<u32> {
-        if self.nodes[1].least != 0 {
+    /// Returns a segment in which no value is definitely present. Each segment is returned at most
+    /// once.
+    pub(super) fn pop_uncovered(&mut self) -> Option<u32> {
+        if self.nodes[1].min != 0 {
             return None;
         }
         let mut at = 1;
         while at < self.size {
-            let is_left = self.nodes[2 * at].least <= self.nodes[2 * at + 1].least;
+            let is_left = self.nodes[2 * at].min <= self.nodes[2 * at + 1].min;
             at = if is_left { 2 * at } else { 2 * at + 1 };
         }
-        self.nodes[at].least = TAKEN;
+        self.nodes[at].min = CONSUMED;
         let segment = (at - self.size) as u32;
-        self.renew_above(at);
+        self.update_ancestors(at);
         Some(segment)
     }
 
-    /// Removes a value from a range of segments, exclusive of its end.
+    /// Decrements the count of every segment in `from..until`.
     pub(super) fn uncover(&mut self, from: u32, until: u32) {
         let (first, last) = (self.size + from as usize, self.size + until as usize - 1);
         let (mut left, mut right) = (first, last + 1);
         while left < right {
             if left % 2 == 1 {
-                self.less(left);
+                self.decrement(left);
                 left += 1;
             }
             if right % 2 == 1 {
                 right -= 1;
-                self.less(right);
+                self.decrement(right);
             }
             (left, right) = (left / 2, right / 2);
         }
-        self.renew_above(first);
-        self.renew_above(last);
+        self.update_ancestors(first);
+        self.update_ancestors(last);
     }
 
-    fn less(&mut self, at: usize) {
+    fn decrement(&mut self, at: usize) {
         let node = &mut self.nodes[at];
-        node.least = node.least.wrapping_sub(1);
-        node.all = node.all.wrapping_sub(1);
+        node.min = node.min.wrapping_sub(1);
+        node.delta = node.delta.wrapping_sub(1);
     }
 
-    fn renew_above(&mut self, mut at: usize) {
+    fn update_ancestors(&mut self, mut at: usize) {
         while at > 1 {
             at /= 2;
-            self.renew(at);
+            self.update(at);
         }
     }
 
-    fn renew(&mut self, at: usize) {
-        let least = self.nodes[2 * at].least.min(self.nodes[2 * at + 1].least);
-        self.nodes[at].least = least.wrapping_add(self.nodes[at].all);
+    fn update(&mut self, at: usize) {
+        let min = self.nodes[2 * at].min.min(self.nodes[2 * at + 1].min);
+        self.nodes[at].min = min.wrapping_add(self.nodes[at].delta);
     }
 }
 
-/// Ranges of segments, for queries of those that contain a segment: sorted by start, with a tree of
-/// the maxima of their ends.
-pub(super) struct Stabbed {
+/// A set of segment ranges that supports stabbing queries. The ranges are sorted by start, and a
+/// segment tree holds the maxima of their ends.
+pub(super) struct StabbingTree {
     size: usize,
-    /// Start and number of each range, sorted.
-    begins: Vec<(u32, u32)>,
-    /// Exclusive ends; 0 for ranges that were taken.
+    /// The start and index of each range, sorted by start.
+    starts: Vec<(u32, u32)>,
+    /// The segment tree of exclusive range ends. A removed range has end 0.
     ends: Vec<u32>,
 }
 
-impl Stabbed {
-    /// Ranges by number, inclusive of their ends.
+impl StabbingTree {
+    /// Creates a tree of inclusive ranges, which are identified by their index in `spans`.
     pub(super) fn new(spans: impl Iterator<Item = (u32, u32)>) -> Self {
         let spans: Vec<(u32, u32)> = spans.collect();
-        let mut begins: Vec<(u32, u32)> = (0..)
+        let mut starts: Vec<(u32, u32)> = (0..)
             .zip(&spans)
-            .map(|(number, (first, _))| (*first, number))
+            .map(|(index, (first, _))| (*first, index))
             .collect();
-        begins.sort_unstable();
-        let size = begins.len().next_power_of_two();
+        starts.sort_unstable();
+        let size = starts.len().next_power_of_two();
         let mut ends = vec![0; 2 * size];
-        for (end, (_, number)) in ends[size..].iter_mut().zip(&begins) {
-            *end = spans[*number as usize].1 + 1;
+        for (end, (_, index)) in ends[size..].iter_mut().zip(&starts) {
+            *end = spans[*index as usize].1 + 1;
         }
         for at in (1..size).rev() {
             ends[at] = ends[2 * at].max(ends[2 * at + 1]);
         }
-        Self { size, begins, ends }
+        Self { size, starts, ends }
     }
 
-    /// Takes a range that contains this segment.
-    pub(super) fn take(&mut self, segment: u32) -> Option<u32> {
+    /// Removes a range that contains `segment` and returns its index, in `O(log n)`.
+    pub(super) fn pop_containing(&mut self, segment: u32) -> Option<u32> {
         if self.ends[1] <= segment {
             return None;
         }
@@ -141,8 +146,8 @@ impl Stabbed {
                 2 * at + 1
             };
         }
-        let (begin, number) = self.begins[at - self.size];
-        if begin > segment {
+        let (start, index) = self.starts[at - self.size];
+        if start > segment {
             return None;
         }
         self.ends[at] = 0;
@@ -150,6 +155,6 @@ impl Stabbed {
             at /= 2;
             self.ends[at] = self.ends[2 * at].max(self.ends[2 * at + 1]);
         }
-        Some(number)
+        Some(index)
     }
 }

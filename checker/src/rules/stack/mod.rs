@@ -1,22 +1,25 @@
-//! Stacks with distinct values.
+//! Fast path for stacks of distinct values.
 //!
-//! A value is certainly present from the completion of its push to the invocation of its pop. The
-//! stack can be empty at any moment at which no value is certainly present: others can be pushed
-//! later or popped earlier. A value that can be pushed and popped at such moments blocks no other:
-//! it lies below all that are pushed and popped in between, and the history is linearizable if it
-//! is so without this value. So values are removed one by one. If some are left, there is no
-//! linearization: in any linearization some value is pushed onto an empty stack, and leaves an
-//! empty one when popped. A value whose push and pop overlap blocks no other either.
+//! A value is definitely present from the completion of its push to the invocation of its pop. The
+//! stack can be empty whenever no value is definitely present, because the other values can be
+//! pushed later or popped earlier.
+//!
+//! A value that can be both pushed and popped at such times blocks no other value, since it sits
+//! below everything that is pushed and popped in between. The same holds for a value whose push and
+//! pop overlap. Removing such a value does not affect linearizability, so the algorithm eliminates
+//! these values one by one. If any values remain, the history is not linearizable: in every
+//! linearization, some value is pushed onto an empty stack and leaves it empty when popped.
 //!
 //! Source: Lee and Mathur, *Efficient decrease-and-conquer linearizability monitoring* (OOPSLA
-//! 2025). The linearization, the witness, pops that find nothing and indeterminate operations are
-//! ours. Takes `O(n log n)` time and `O(n)` memory for n operations.
+//! 2025). This module adds the linearization, the witness, empty pops and indeterminate operations.
+//! Takes `O(n log n)` time and `O(n)` memory for n operations.
 //!
-//! - `below`: deadlines for pops of values that lie on others.
-//! - `clearing`: removes values, one by one.
-//! - `coverage`: segments in which the stack can be empty, and the pushes and pops there.
-//! - `order`: a linearization, from the order in which values were removed.
-//! - `witness`: few values that block each other.
+//! - `deadlines` computes when lost values must have been popped.
+//! - `elimination` removes values one by one.
+//! - `coverage` finds the segments in which the stack can be empty, and the pushes and pops that
+//!   overlap them.
+//! - `order` builds a linearization from the elimination order.
+//! - `witness` finds a small set of values that block each other.
 
 mod below;
 mod clearing;
@@ -28,55 +31,57 @@ mod witness;
 
 use std::hash::Hash;
 
-use super::container_rule::{Due, Input, Rule};
+use super::container_rule::{ContainerFastPath, ContainerInput, Deadline};
 use super::containers;
-use super::pairs::{Contradiction, Value};
-use super::{Kind, Ruling, empties};
+use super::pairs::{Contradiction, ValueOps};
+use super::{AnomalyKind, FastPathResult, empties};
 use crate::model::ContainerOp;
-use crate::timed::Timed;
-use clearing::Clearing;
+use crate::timed::TimedOp;
+use clearing::Elimination;
 
-/// Judges operations sorted by invocation. Returns `None`, which leaves them to the search, when a
-/// value was pushed twice, when an operation peeked, or when too much depends on which values
-/// indeterminate pops removed.
+/// Checks whether `ops`, sorted by invocation, are linearizable. Builds the linearization only if
+/// `with_order` is set.
+///
+/// Returns `None`, so that the caller falls back to the search, if a value was pushed twice, an
+/// operation is a peek, or the result depends on which values the indeterminate pops removed.
 #[must_use]
-pub(crate) fn judge<V: Copy + Eq + Hash>(
-    ops: &[Timed<ContainerOp<V>>],
+pub(crate) fn check<V: Copy + Eq + Hash>(
+    ops: &[TimedOp<ContainerOp<V>>],
     with_order: bool,
-) -> Option<Ruling<ContainerOp<V>>> {
-    containers::judge::<V, Stack>(ops, with_order)
+) -> Option<FastPathResult<ContainerOp<V>>> {
+    containers::check::<V, Stack>(ops, with_order)
 }
 
 struct Stack;
 
-impl<V> Rule<V> for Stack {
-    fn decide(input: &Input<'_, V>) -> Result<Vec<u32>, Contradiction> {
-        let empty_at = empties::linearization_points(input.values, input.nothing, input.ops)?;
-        let clearing = Clearing::run(input.values, input.with_order);
-        let left = clearing.left();
-        if !left.is_empty() {
-            return Err(if input.is_trial {
-                (Kind::OutOfOrder, Vec::new())
+impl<V> ContainerFastPath<V> for Stack {
+    fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
+        let empty_at = empties::linearization_points(input.values, input.empty_takes, input.ops)?;
+        let elimination = Elimination::run(input.values, input.with_order);
+        let remaining = elimination.remaining();
+        if !remaining.is_empty() {
+            return Err(if input.is_verdict_only {
+                (AnomalyKind::OutOfOrder, Vec::new())
             } else {
-                witness::mutually_blocking(&left)
+                witness::minimal_contradiction(&remaining)
             });
         }
         Ok(if input.with_order {
-            order::linearization(input, &clearing, &empty_at)
+            order::linearize(input, &elimination, &empty_at)
         } else {
             Vec::new()
         })
     }
 
-    fn due(input: &Input<'_, V>, certainly: bool) -> Vec<Due> {
-        if certainly {
-            below::certainly(input.values)
+    fn deadlines(input: &ContainerInput<'_, V>, definite: bool) -> Vec<Deadline> {
+        if definite {
+            below::definite_deadlines(input.values)
         } else {
-            below::at_latest(input.values)
+            below::latest_deadlines(input.values)
         }
     }
 
-    fn precedes(_: &Input<'_, V>, lost: &Value, other: &Value) -> bool {
+    fn precedes(_: &ContainerInput<'_, V>, lost: &ValueOps, other: &ValueOps) -> bool {
         other.put_ret < lost.put_call && lost.put_ret < other.take_call
     }
 }

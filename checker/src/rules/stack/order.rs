@@ -1,35 +1,41 @@
-//! A linearization of a stack.
+//! Builds the linearization of a valid stack history.
 
-use super::clearing::Clearing;
-use crate::rules::container_rule::Input;
+use super::clearing::Elimination;
+use crate::rules::container_rule::ContainerInput;
 use crate::rules::linearization_points::LinearizationPoints;
 
-/// A value that was removed earlier lies below the others: of several pushes at one position it
-/// comes first, of several pops last. In between the stack is empty.
-pub(super) fn linearization<V>(
-    input: &Input<'_, V>,
-    clearing: &Clearing<'_>,
+/// Returns a linearization derived from the elimination order.
+///
+/// A value that was eliminated earlier sits below those eliminated later. At the same position, it
+/// is therefore pushed first and popped last. Empty pops go after the pops and before the pushes.
+pub(super) fn linearize<V>(
+    input: &ContainerInput<'_, V>,
+    elimination: &Elimination<'_>,
     empty_at: &[u32],
 ) -> Vec<u32> {
     let mut points = LinearizationPoints::default();
-    let count = clearing.taken_out().len();
-    for (place, taken_out) in clearing.taken_out().iter().enumerate() {
-        let value = clearing.value(taken_out.value);
-        points.place(taken_out.pushed, count + 3 + place, value.put);
+    let count = elimination.removals().len();
+    for (rank, removal) in elimination.removals().iter().enumerate() {
+        let value = elimination.value(removal.value);
+        points.insert(removal.pushed_at, count + 3 + rank, value.put);
         if let Some(take) = value.take {
-            points.place(taken_out.popped, count + 1 - place, take);
+            points.insert(removal.popped_at, count + 1 - rank, take);
         }
     }
-    for (find, position) in input.nothing.iter().zip(empty_at) {
-        points.place(*position, count + 2, *find);
+    for (empty_take, position) in input.empty_takes.iter().zip(empty_at) {
+        points.insert(*position, count + 2, *empty_take);
     }
-    // All other values are pushed and popped at one moment.
-    for value in input.values.iter().filter(|value| !value.stays()) {
-        let both = value.put_call.max(value.take_call);
-        points.place(both, 0, value.put);
+    // The push and pop of every other value overlap, so both take effect at the same position.
+    for value in input
+        .values
+        .iter()
+        .filter(|value| !value.has_presence_interval())
+    {
+        let position = value.put_call.max(value.take_call);
+        points.insert(position, 0, value.put);
         if let Some(take) = value.take {
-            points.place(both, 1, take);
+            points.insert(position, 1, take);
         }
     }
-    points.order()
+    points.into_order()
 }

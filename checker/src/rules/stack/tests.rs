@@ -1,29 +1,37 @@
-//! The rule agrees with the definition of linearizability, and its proofs hold.
+//! Tests the stack fast path against a brute-force linearizability check, and verifies its
+//! witnesses.
 
-use ContainerOp::{Put, Take, TakeUnseen};
+use ContainerOp::{Put, Take, TakeUnknown};
 
 use super::*;
 use crate::model::{Container, Discipline};
-use crate::oracle::Random;
-use crate::rules::Kind;
-use crate::rules::agreement::{assert_all_met, compare, container_history, fair};
+use crate::oracle::SeededRng;
+use crate::rules::AnomalyKind;
+use crate::rules::agreement::{
+    assert_faithful_witness, assert_outcomes, compare_with_oracle, generate_container_history,
+};
 use crate::timed::NEVER;
 
-const DISCIPLINE: Discipline = Discipline::Last;
+const DISCIPLINE: Discipline = Discipline::Lifo;
 
-fn history(random: &mut Random) -> Vec<Timed<ContainerOp<u8>>> {
-    container_history(random, DISCIPLINE)
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<ContainerOp<u8>>> {
+    generate_container_history(random, DISCIPLINE)
 }
 
 #[test]
-fn stacks_agree_with_the_definition() {
-    let mut counts = compare(&Container::new(DISCIPLINE), history, |ops, with_order| {
-        fair(ops, judge(ops, with_order))
-    });
-    // Too much can depend on which pop removed which value.
-    let left = counts.remove("left to the search").unwrap_or(0);
-    assert!(left * 100 < counts["linearizable"], "{left} of {counts:?}");
-    assert_all_met(
+fn agrees_with_oracle() {
+    let mut counts = compare_with_oracle(
+        &Container::new(DISCIPLINE),
+        generate_history,
+        |ops, with_order| assert_faithful_witness(ops, check(ops, with_order)),
+    );
+    // Indeterminate pops can force a fallback to the search, but this must be rare.
+    let fallbacks = counts.remove("left to the search").unwrap_or(0);
+    assert!(
+        fallbacks * 100 < counts["linearizable"],
+        "{fallbacks} of {counts:?}"
+    );
+    assert_outcomes(
         &counts,
         &[
             "linearizable",
@@ -37,12 +45,12 @@ fn stacks_agree_with_the_definition() {
     );
 }
 
-fn timed(call: u32, ret: u32, op: ContainerOp<u8>) -> Timed<ContainerOp<u8>> {
-    Timed { call, ret, op }
+fn timed(call: u32, ret: u32, op: ContainerOp<u8>) -> TimedOp<ContainerOp<u8>> {
+    TimedOp { call, ret, op }
 }
 
 #[test]
-fn what_was_pushed_first_came_out_first() {
+fn detects_fifo_pop_order() {
     let ops = [
         timed(0, 1, Put(1)),
         timed(2, 3, Put(2)),
@@ -50,58 +58,70 @@ fn what_was_pushed_first_came_out_first() {
         timed(6, 7, Take(2)),
         timed(8, 9, Put(3)),
     ];
-    let Some(Ruling::Impossible(witness)) = judge(&ops, false) else {
-        panic!("2 lay on 1");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
+        panic!("1 was popped while 2 was above it");
     };
     assert_eq!(
         (witness.kind, &witness.ops[..]),
-        (Kind::OutOfOrder, &[0, 2, 1, 3][..])
+        (AnomalyKind::OutOfOrder, &[0, 2, 1, 3][..])
     );
 }
 
 #[test]
-fn indeterminate_pops_may_matter() {
+fn indeterminate_pop_can_explain_lost_value() {
     let mut ops = vec![
         timed(0, 1, Put(1)),
         timed(2, 3, Put(2)),
         timed(6, 7, Take(1)),
     ];
-    assert!(matches!(judge(&ops, false), Some(Ruling::Impossible(_))));
-    // Invoked too late to have popped 2.
-    ops.push(timed(8, NEVER, TakeUnseen));
-    assert!(matches!(judge(&ops, false), Some(Ruling::Impossible(_))));
+    assert!(matches!(
+        check(&ops, false),
+        Some(FastPathResult::NotLinearizable(_))
+    ));
+    // This pop is invoked too late to have removed 2.
+    ops.push(timed(8, NEVER, TakeUnknown));
+    assert!(matches!(
+        check(&ops, false),
+        Some(FastPathResult::NotLinearizable(_))
+    ));
     ops[3] = ops[2];
-    ops[2] = timed(4, NEVER, TakeUnseen);
+    ops[2] = timed(4, NEVER, TakeUnknown);
     let order = vec![0, 1, 2, 3];
-    assert_eq!(judge(&ops, true), Some(Ruling::Linearizable(order)));
+    assert_eq!(check(&ops, true), Some(FastPathResult::Linearizable(order)));
 }
 
 #[test]
-fn a_chain_of_values_that_lie_on_each_other_is_no_deeper_than_a_loop() {
+fn deep_stack_does_not_overflow_call_stack() {
     let count = 20_000;
-    let put = |n: u32| Timed {
+    let put = |n: u32| TimedOp {
         call: 2 * n,
         ret: 2 * n + 1,
         op: Put(n),
     };
     let take = |n: u32| {
         let call = 2 * (count + n);
-        Timed {
+        TimedOp {
             call,
             ret: call + 1,
             op: Take(n),
         }
     };
-    let turned = |n: u32| Timed {
+    let take_reversed = |n: u32| TimedOp {
         op: Take(count - 1 - n),
         ..take(n)
     };
-    let good: Vec<_> = (0..count).map(put).chain((0..count).map(turned)).collect();
+    let good: Vec<_> = (0..count)
+        .map(put)
+        .chain((0..count).map(take_reversed))
+        .collect();
     let order: Vec<u32> = (0..2 * count).collect();
-    assert_eq!(judge(&good, true), Some(Ruling::Linearizable(order)));
+    assert_eq!(
+        check(&good, true),
+        Some(FastPathResult::Linearizable(order))
+    );
     let bad: Vec<_> = (0..count).map(put).chain((0..count).map(take)).collect();
-    let Some(Ruling::Impossible(witness)) = judge(&bad, true) else {
-        panic!("it is a queue");
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&bad, true) else {
+        panic!("the values were popped in FIFO order");
     };
-    assert_eq!(witness.proof.len(), 4);
+    assert_eq!(witness.subhistory.len(), 4);
 }

@@ -1,55 +1,63 @@
-//! Few values that block each other.
+//! Finds a small set of stack values that block each other.
 
-use super::clearing::Clearing;
-use crate::rules::Kind;
-use crate::rules::covers::Covers;
+use super::clearing::Elimination;
+use crate::rules::AnomalyKind;
+use crate::rules::covers::IntervalCover;
 use crate::rules::empties;
-use crate::rules::minimize::minimal;
-use crate::rules::pairs::{Contradiction, Value};
+use crate::rules::minimize::minimize;
+use crate::rules::pairs::{Contradiction, ValueOps};
 
-/// The contradiction of values of which none can be removed: as few of them as can be found.
-pub(super) fn mutually_blocking(values: &[Value]) -> Contradiction {
-    let is_impossible = |some: &[Value]| !Clearing::run(some, false).left().is_empty();
-    let mut minimal = minimal(closed(values), is_impossible);
+/// Shrinks `values`, none of which can be eliminated, to a minimal set that block each other.
+/// Returns the anomaly kind and their operations.
+pub(super) fn minimal_contradiction(values: &[ValueOps]) -> Contradiction {
+    let is_blocked = |subset: &[ValueOps]| !Elimination::run(subset, false).remaining().is_empty();
+    let mut minimal = minimize(blocking_closure(values), is_blocked);
     minimal.sort_unstable_by_key(|value| value.put_call);
     let kind = if minimal.iter().any(|value| value.take.is_none()) {
-        Kind::LostValue
+        AnomalyKind::LostValue
     } else {
-        Kind::OutOfOrder
+        AnomalyKind::OutOfOrder
     };
-    (kind, minimal.iter().flat_map(Value::ops).collect())
+    (kind, minimal.iter().flat_map(ValueOps::ops).collect())
 }
 
-/// Values of which none can be removed, whatever the others do: one, those that block its push or
-/// its pop, those that block theirs, and so on.
-fn closed(values: &[Value]) -> Vec<Value> {
-    let stays = empties::stays(values);
-    let blocked = |value: &Value| blocking(value, &stays).map_or(usize::MAX, |chain| chain.len());
-    // A value that few others block, and that is present for a short time.
-    let easiest = (0..values.len()).min_by_key(|at| {
+/// Returns a subset of `values` that cannot be eliminated regardless of the others. It consists of
+/// one value and all values that transitively block its push or pop.
+fn blocking_closure(values: &[ValueOps]) -> Vec<ValueOps> {
+    let presence = empties::presence_intervals(values);
+    let blocker_count =
+        |value: &ValueOps| find_blockers(value, &presence).map_or(usize::MAX, |chain| chain.len());
+    // To keep the subset small, start from the value with the fewest blockers and the shortest
+    // presence.
+    let start = (0..values.len()).min_by_key(|at| {
         (
-            blocked(&values[*at]),
+            blocker_count(&values[*at]),
             values[*at].take_call - values[*at].put_ret,
         )
     });
-    let mut open: Vec<u32> = easiest.map(|at| at as u32).into_iter().collect();
+    let mut worklist: Vec<u32> = start.map(|at| at as u32).into_iter().collect();
     let mut is_visited = vec![false; values.len()];
     let mut visited = Vec::new();
-    while let Some(at) = open.pop() {
+    while let Some(at) = worklist.pop() {
         if !std::mem::replace(&mut is_visited[at as usize], true) {
             let value = values[at as usize];
             visited.push(value);
-            open.extend(blocking(&value, &stays).unwrap_or_default());
+            worklist.extend(find_blockers(&value, &presence).unwrap_or_default());
         }
     }
     visited
 }
 
-/// Values that leave no moment for the push of a value, or for its pop.
-fn blocking(value: &Value, stays: &Covers) -> Option<Vec<u32>> {
-    let push = stays.free(value.put_call, value.put_ret).err();
-    let pop = value
-        .take
-        .and_then(|_| stays.free(value.take_call, value.take_ret).err());
+/// Returns the indices of values whose presence intervals together cover the whole push or the
+/// whole pop of `value`. Picks the shorter list if both are covered.
+fn find_blockers(value: &ValueOps, presence: &IntervalCover) -> Option<Vec<u32>> {
+    let push = presence
+        .first_uncovered(value.put_call, value.put_ret)
+        .err();
+    let pop = value.take.and_then(|_| {
+        presence
+            .first_uncovered(value.take_call, value.take_ret)
+            .err()
+    });
     [push, pop].into_iter().flatten().min_by_key(Vec::len)
 }

@@ -1,4 +1,4 @@
-//! `splitbrain campaign`: many runs, several at a time, which can be resumed and sharded.
+//! `splitbrain campaign`: executes many runs in parallel, with support for resuming and sharding.
 
 mod merge;
 mod plan;
@@ -8,26 +8,28 @@ use std::time::Duration;
 
 use checker::Verdict;
 use clap::Args;
-use results::campaign::{CampaignDir, MANIFEST, Manifest, RUNS, Records, RunRecord, Shard};
-use results::run_dir::Hold;
+use results::campaign::{
+    CampaignDir, MANIFEST_FILE, Manifest, RUNS_DIR, Records, RunRecord, Shard,
+};
+use results::run_dir::DirLock;
 use results::{Exit, store};
-use workloads::campaign::Schedule;
+use workloads::campaign::CampaignScheduler;
 use workloads::random::Seed;
 
-use super::Failure;
-use super::args::{Format, Time};
-use super::interrupt::Interrupts;
+use super::CliError;
+use super::args::{ClockChoice, Format};
+use super::interrupt::InterruptListener;
 use super::limit_flags::LimitFlags;
-use super::output::{Output, counted};
-use super::progress::Tally;
+use super::output::{Output, pluralize};
+use super::progress::BatchProgress;
 use super::report_flags::ReportFlags;
 use super::strictness::Strictness;
-use crate::batch::{Pool, shard_of_environment};
+use crate::batch::{WorkerPool, detect_shard};
 pub(super) use merge::{MergeArgs, merge};
-use merge::{conclude, earlier_records};
-use plan::Planned;
+use merge::{finish_campaign, load_existing_records};
+use plan::CampaignPlan;
 
-/// `splitbrain campaign`.
+/// Arguments for `splitbrain campaign`.
 #[derive(Debug, Args)]
 pub(crate) struct CampaignArgs {
     /// The campaign file (TOML).
@@ -60,8 +62,8 @@ pub(crate) struct CampaignArgs {
 
     /// Clock to use. Virtual time is deterministic and skips idle periods. `auto` selects virtual
     /// time if it is available.
-    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = Time::Auto)]
-    time: Time,
+    #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockChoice::Auto)]
+    time: ClockChoice,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
@@ -77,114 +79,131 @@ pub(crate) struct CampaignArgs {
     strictness: Strictness,
 }
 
-pub(super) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, Failure> {
+/// Runs `splitbrain campaign`, resuming an unfinished campaign with the same plan if there is one.
+pub(super) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, CliError> {
     let shard = match args.shard.as_deref() {
         None => Shard::WHOLE,
         Some("auto") => {
-            let found = shard_of_environment(|name| {
-                std::env::var(name).ok().filter(|text| !text.is_empty())
-            });
-            let (shard, source) = found.map_err(|why| {
-                Failure::usage(format!(
-                    "--shard auto: {why}. Specify the shard, such as --shard 2/8"
+            let found =
+                detect_shard(|name| std::env::var(name).ok().filter(|text| !text.is_empty()));
+            let (shard, source) = found.map_err(|error| {
+                CliError::usage(format!(
+                    "--shard auto: {error}. Specify the shard, such as --shard 2/8"
                 ))
             })?;
-            output.say(&source);
+            output.info(&source);
             shard
         }
-        Some(text) => text.parse().map_err(Failure::usage)?,
+        Some(text) => text.parse().map_err(CliError::usage)?,
     };
-    let mut plan = Planned::read(&args.file, args.seed, args.time.clock(), &args.limits)?;
-    // Controls test the harness, so their options stay as they are.
+    let mut plan = CampaignPlan::load(&args.file, args.seed, args.time.to_clock(), &args.limits)?;
+    // Control runs test the harness itself, so the strictness flags do not apply to them.
     let cells = plan.campaign.cells.iter_mut();
     let cells = cells.filter(|cell| cell.control.is_none());
     args.strictness
         .apply_all(cells.map(|cell| &mut cell.options))?;
-    let manifest = plan.manifest(shard);
+    let manifest = plan.to_manifest(shard);
     if args.dry_run {
         return output
-            .print(&plan.listed(&manifest, args.format, output)?)
+            .print(&plan.format_runs(&manifest, args.format, output)?)
             .map(|()| Exit::Valid);
     }
-    let fresh = || super::store::directory(&format!("campaign-{}", manifest.name), args.seed);
+    let new_dir =
+        || super::store::create_result_dir(&format!("campaign-{}", manifest.name), args.seed);
     let path = args
         .out
         .clone()
-        .or_else(|| unfinished(&manifest))
-        .map_or_else(fresh, Ok)?;
-    let (dir, _hold) = (CampaignDir(&path), Hold::take(&path)?);
-    let mut records = earlier_records(dir, &manifest)?;
+        .or_else(|| find_unfinished(&manifest))
+        .map_or_else(new_dir, Ok)?;
+    let (dir, _lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
+    let mut records = load_existing_records(dir, &manifest)?;
     if !records.runs.is_empty() {
-        output.say(&format!(
+        output.info(&format!(
             "Resuming {} ({} already completed).",
             path.display(),
-            counted(records.runs.len(), "run")
+            pluralize(records.runs.len(), "run")
         ));
     }
     dir.write(&records)?;
-    let signalled = super::runtime()?.block_on(work(args, &plan, dir, &mut records, output))?;
+    let signal_exit =
+        super::build_runtime()?.block_on(run_remaining(args, &plan, dir, &mut records, output))?;
     records
         .manifest
         .ended
-        .extend(signalled.is_none().then_some(shard));
-    let exit = conclude(dir, records, &args.reports, args.format, output)?;
-    Ok(signalled.unwrap_or(exit))
+        .extend(signal_exit.is_none().then_some(shard));
+    let exit = finish_campaign(dir, records, &args.reports, args.format, output)?;
+    Ok(signal_exit.unwrap_or(exit))
 }
 
-/// The directory in the store in which this plan was begun and has not ended.
-fn unfinished(own: &Manifest) -> Option<PathBuf> {
-    let all = store::entries(Path::new(super::store::RUNS))
+/// Finds the directory of an unfinished campaign with the same manifest that no other process has
+/// locked.
+fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
+    let all = store::list_entries(Path::new(super::store::DEFAULT_STORE_DIR))
         .into_iter()
         .map(|entry| entry.path);
-    let mut campaigns = all.filter(|dir| dir.join(MANIFEST).exists() && !Hold::is_taken(dir));
-    campaigns.find(|dir| CampaignDir(dir).manifest().is_ok_and(|found| found == *own))
-}
-
-/// The runs of the shard that have no record; what failed last time comes first.
-fn schedule(plan: &Planned, dir: CampaignDir<'_>, records: &Records) -> Schedule {
-    let manifest = &records.manifest;
-    let mut failed = dir
-        .previous(manifest)
-        .map(|last| last.cells)
-        .unwrap_or_default();
-    failed.retain(|one| one.invalid > 0);
-    let is_due = |cell, number| {
-        manifest.shard.has(cell, number) && !records.runs.contains_key(&(cell, number))
-    };
-    Schedule::new(&plan.campaign, is_due, |cell| {
-        failed.iter().any(|one| one.cell == manifest.cells[cell])
+    let mut campaigns =
+        all.filter(|dir| dir.join(MANIFEST_FILE).exists() && !DirLock::is_locked(dir));
+    campaigns.find(|dir| {
+        CampaignDir(dir)
+            .read_manifest()
+            .is_ok_and(|found| found == *manifest)
     })
 }
 
-/// Does the runs that have no record. Returns the exit code of a signal that ended it.
-async fn work(
+/// Schedules the runs of this shard that have no record yet. Cells that failed in the previous
+/// campaign get priority.
+fn build_schedule(
+    plan: &CampaignPlan,
+    dir: CampaignDir<'_>,
+    records: &Records,
+) -> CampaignScheduler {
+    let manifest = &records.manifest;
+    let mut failed = dir
+        .previous_result(manifest)
+        .map(|last| last.cells)
+        .unwrap_or_default();
+    failed.retain(|result| result.invalid > 0);
+    let is_due = |cell, number| {
+        manifest.shard.contains(cell, number) && !records.runs.contains_key(&(cell, number))
+    };
+    CampaignScheduler::new(&plan.campaign, is_due, |cell| {
+        failed
+            .iter()
+            .any(|result| result.cell == manifest.cells[cell])
+    })
+}
+
+/// Executes the runs that have no record yet. If a signal interrupts the campaign, returns the
+/// corresponding exit code.
+async fn run_remaining(
     args: &CampaignArgs,
-    plan: &Planned,
+    plan: &CampaignPlan,
     dir: CampaignDir<'_>,
     records: &mut Records,
     output: &Output,
-) -> Result<Option<Exit>, Failure> {
+) -> Result<Option<Exit>, CliError> {
     let manifest = &records.manifest.clone();
-    let mut schedule = schedule(plan, dir, records);
-    let mut pool: Pool<(RunRecord, Duration), RunRecord> = Pool::new(&dir.0.join(RUNS), args.jobs)?;
-    let mut interrupts = Interrupts::listen(args.limits.budget())?;
+    let mut schedule = build_schedule(plan, dir, records);
+    let mut pool: WorkerPool<(RunRecord, Duration), RunRecord> =
+        WorkerPool::new(&dir.0.join(RUNS_DIR), args.jobs)?;
+    let mut interrupts = InterruptListener::install(args.limits.budget())?;
     let budget = plan
         .campaign
-        .minutes
+        .time_limit_minutes
         .map(|minutes| Duration::from_secs_f64(minutes * 60.0));
-    let mut tally = Tally::new(output, "runs", schedule.left(), budget);
+    let mut progress = BatchProgress::new(output, "runs", schedule.remaining(), budget);
     loop {
-        let is_time_over = budget.is_some_and(|budget| tally.elapsed() >= budget);
+        let is_past_deadline = budget.is_some_and(|budget| progress.elapsed() >= budget);
         while let Some((cell, number)) = pool
-            .has_room()
-            .then(|| schedule.begin(is_time_over))
+            .has_capacity()
+            .then(|| schedule.start_next(is_past_deadline))
             .flatten()
         {
-            let (record, job) = plan.job(cell, number, dir);
-            pool.start((record, tally.elapsed()), &job)?;
+            let (record, job) = plan.create_job(cell, number, dir);
+            pool.spawn((record, progress.elapsed()), &job)?;
         }
-        let Some(((planned, begun), result)) = interrupts.next_of(&mut pool).await else {
-            return Ok(interrupts.exit());
+        let Some(((planned, started_at), result)) = interrupts.wait_for_job(&mut pool).await else {
+            return Ok(interrupts.exit_code());
         };
         let RunRecord {
             cell,
@@ -197,33 +216,41 @@ async fn work(
         let has_failed = result
             .as_ref()
             .is_ok_and(|run| run.verdict == Verdict::Invalid);
-        schedule.end(
+        schedule.finish_run(
             cell,
             has_failed,
-            tally.elapsed().saturating_sub(begun).as_millis() as u64,
+            progress.elapsed().saturating_sub(started_at).as_millis() as u64,
         );
-        let own = &manifest.cells[cell];
-        let shown = results::seed::display(&seed);
-        let name = format!("{}, {}, seed {shown}", own.program, own.label());
+        let manifest_cell = &manifest.cells[cell];
+        let seed_text = results::seed::display(&seed);
+        let name = format!(
+            "{}, {}, seed {seed_text}",
+            manifest_cell.program,
+            manifest_cell.label()
+        );
         match result {
-            // Without a record it is done again when the campaign is resumed.
-            Err(_) if interrupts.exit().is_some() => {}
-            Err(why) => tally.say(&format!("Could not run {name}: {why}")),
-            Ok(ended) => {
+            // An interrupted run gets no record, so it is retried when the campaign resumes.
+            Err(_) if interrupts.exit_code().is_some() => {}
+            Err(error) => progress.println(&format!("Could not run {name}: {error}")),
+            Ok(completed) => {
                 let record = RunRecord {
                     cell,
                     number,
                     id,
                     seed,
                     faults,
-                    ..ended
+                    ..completed
                 };
                 dir.append(&record)?;
-                args.reports
-                    .event("run", &serde_json::json!({"cell": own, "run": record}))?;
-                let verdict = own.control.map_or(record.verdict, |_| Verdict::Valid);
-                tally.count(&name, verdict);
-                records.add(record);
+                args.reports.log_event(
+                    "run",
+                    &serde_json::json!({"cell": manifest_cell, "run": record}),
+                )?;
+                let verdict = manifest_cell
+                    .control
+                    .map_or(record.verdict, |_| Verdict::Valid);
+                progress.on_job_finished(&name, verdict);
+                records.insert(record);
             }
         }
     }

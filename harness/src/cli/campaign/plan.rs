@@ -1,4 +1,5 @@
-//! A campaign on this machine: its programs, the hash of its plan, and its jobs.
+//! The execution plan of a campaign: resolves its programs, computes its plan hash and creates its
+//! jobs.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -8,63 +9,68 @@ use checker::Verdict;
 use results::campaign::{CampaignDir, Cell, Manifest, RunRecord, Shard};
 use results::{Exit, render};
 use serde_json::{Value, json};
-use workloads::campaign::{Campaign, Subject};
+use workloads::campaign::{Campaign, ProgramSpec};
 use workloads::random::Seed;
 
 use crate::cli::args::Format;
 use crate::cli::limit_flags::LimitFlags;
-use crate::cli::output::{Output, counted};
+use crate::cli::output::{Output, pluralize};
 use crate::cli::worker::{Job, RunTask, Task};
-use crate::cli::{Failure, workload};
-use crate::run::Clock;
+use crate::cli::{CliError, workload};
+use crate::run::ClockMode;
 use crate::supervisor::Program;
 
-pub(super) struct Planned {
+/// A parsed campaign file, with the settings needed to run it on this machine.
+pub(super) struct CampaignPlan {
     pub(super) campaign: Campaign,
-    /// The directory of its file, where paths begin.
-    base: PathBuf,
-    splitbrain: PathBuf,
-    clock: Clock,
+    /// The directory of the campaign file, against which relative paths are resolved.
+    base_dir: PathBuf,
+    current_exe: PathBuf,
+    clock: ClockMode,
     limits: LimitFlags,
 }
 
-impl Planned {
-    pub(super) fn read(
+impl CampaignPlan {
+    /// Reads and validates a campaign file.
+    pub(super) fn load(
         file: &Path,
         seed: Seed,
-        clock: Clock,
+        clock: ClockMode,
         limits: &LimitFlags,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, CliError> {
         let name = file.display();
         let text = std::fs::read_to_string(file)
-            .map_err(|error| Failure::new(Exit::NoInput, format!("{name}: {error}")))?;
-        let base = std::path::absolute(file)?.with_file_name("");
-        let find = |name: &str| workload::find(&base, name).map_err(|failure| failure.message);
-        let broken = |errors| Failure::invalid_file("campaign", &name.to_string(), &errors);
-        let campaign = Campaign::parse(&text, seed, &find).map_err(broken)?;
+            .map_err(|error| CliError::new(Exit::NoInput, format!("{name}: {error}")))?;
+        let base_dir = std::path::absolute(file)?.with_file_name("");
+        let find = |name: &str| workload::find(&base_dir, name).map_err(|failure| failure.message);
+        let invalid = |errors| CliError::invalid_file("campaign", &name.to_string(), &errors);
+        let campaign = Campaign::parse(&text, seed, &find).map_err(invalid)?;
         Ok(Self {
             campaign,
-            base,
-            splitbrain: std::env::current_exe()?,
+            base_dir,
+            current_exe: std::env::current_exe()?,
             clock,
             limits: limits.clone(),
         })
     }
 
-    fn program(&self, subject: &Subject) -> Program {
+    fn resolve_program(&self, subject: &ProgramSpec) -> Program {
         match subject.bin.as_str() {
-            "splitbrain" => Program::new(&self.splitbrain, &subject.args),
-            bin => Program::new(bin, &subject.args).anchored(&self.base),
+            "splitbrain" => Program::new(&self.current_exe, &subject.args),
+            bin => Program::new(bin, &subject.args).to_absolute(&self.base_dir),
         }
     }
 
-    /// The hash has the contents of the files that a program's command names, so that runs of
-    /// different versions are never mixed. It has nothing else of this machine.
-    pub(super) fn manifest(&self, shard: Shard) -> Manifest {
+    /// Builds the manifest for `shard`.
+    ///
+    /// The plan hash covers the contents of the files named in each program's command line, so that
+    /// results from different versions of a program are never mixed. It includes nothing else that
+    /// is specific to this machine.
+    pub(super) fn to_manifest(&self, shard: Shard) -> Manifest {
         let Campaign {
             name,
             seed,
-            minutes,
+            time_limit_minutes: minutes,
             cells,
             ..
         } = &self.campaign;
@@ -82,7 +88,7 @@ impl Planned {
             .as_bytes(),
         );
         for cell in cells {
-            let Subject {
+            let ProgramSpec {
                 bin,
                 args,
                 max_failure_rate,
@@ -91,12 +97,18 @@ impl Planned {
             for word in args.iter().chain([bin]).filter(|_| bin != "splitbrain") {
                 files
                     .entry(word)
-                    .or_insert_with(|| content_hash(&self.base.join(word)));
+                    .or_insert_with(|| content_hash(&self.base_dir.join(word)));
             }
             hasher.update(
-                json!([cell.identity(), bin, args, cell.planned, max_failure_rate])
-                    .to_string()
-                    .as_bytes(),
+                json!([
+                    cell.identity_key(),
+                    bin,
+                    args,
+                    cell.planned_runs,
+                    max_failure_rate
+                ])
+                .to_string()
+                .as_bytes(),
             );
         }
         let cells = cells.iter().map(|cell| Cell {
@@ -104,7 +116,7 @@ impl Planned {
             workload: cell.options.workload.clone(),
             variant: cell.variant.clone(),
             control: cell.control,
-            planned: cell.planned,
+            planned: cell.planned_runs,
             max_failure_rate: cell.program.max_failure_rate.unwrap_or(0.0),
         });
         Manifest {
@@ -122,9 +134,18 @@ impl Planned {
         }
     }
 
-    /// The record of a run as far as the plan knows it, and the job that does it.
-    pub(super) fn job(&self, cell: usize, number: u32, dir: CampaignDir<'_>) -> (RunRecord, Job) {
-        let (run, own) = (self.campaign.run(cell, number), &self.campaign.cells[cell]);
+    /// Returns the initial record of a run, without its results, and the worker job that executes
+    /// it.
+    pub(super) fn create_job(
+        &self,
+        cell: usize,
+        number: u32,
+        dir: CampaignDir<'_>,
+    ) -> (RunRecord, Job) {
+        let (run, campaign_cell) = (
+            self.campaign.plan_run(cell, number),
+            &self.campaign.cells[cell],
+        );
         let faults = run
             .options
             .nemesis
@@ -132,16 +153,16 @@ impl Planned {
             .map(ToString::to_string)
             .collect();
         let task = RunTask {
-            program: self.program(&own.program),
+            program: self.resolve_program(&campaign_cell.program),
             workload_text: run.options.workload_text.as_deref().map(str::to_owned),
             options: run.options,
-            must_fail: own.control == Some(Verdict::Invalid),
-            shrinks: self.campaign.shrinks,
+            must_fail: campaign_cell.control == Some(Verdict::Invalid),
+            shrinks: self.campaign.shrink_failures,
         };
         let job = Job {
-            dir: dir.run(&run.id),
+            dir: dir.run_path(&run.id),
             seed: run.seed,
-            given_seed: results::seed::given(),
+            given_seed: results::seed::cli_arg(),
             clock: self.clock,
             limits: self.limits.clone(),
             task: Task::Run(Box::new(task)),
@@ -159,18 +180,25 @@ impl Planned {
         )
     }
 
-    /// The runs of the shard, a line for each; where time is the budget, the first ones.
-    pub(super) fn listed(
+    /// Formats the runs of the shard for `--dry-run`. A time-limited campaign shows only the first
+    /// 20 runs of each cell.
+    pub(super) fn format_runs(
         &self,
         manifest: &Manifest,
         format: Format,
         output: &Output,
-    ) -> Result<String, Failure> {
-        const TIMED: usize = 20;
-        let runs = manifest.cells.iter().enumerate().flat_map(|(at, cell)| {
-            let own = (0..cell.planned).filter(move |number| manifest.shard.has(at, *number));
-            own.take(if manifest.is_timed { TIMED } else { usize::MAX })
-                .map(move |number| (cell, self.campaign.run(at, number)))
+    ) -> Result<String, CliError> {
+        const MAX_TIMED_RUNS: usize = 20;
+        let runs = manifest.cells.iter().enumerate().flat_map(|(index, cell)| {
+            let numbers =
+                (0..cell.planned).filter(move |number| manifest.shard.contains(index, *number));
+            numbers
+                .take(if manifest.is_timed {
+                    MAX_TIMED_RUNS
+                } else {
+                    usize::MAX
+                })
+                .map(move |number| (cell, self.campaign.plan_run(index, number)))
         });
         if format == Format::Json {
             let runs = runs.map(|(cell, run)| json!({"id": run.id, "program": cell.program, "control": cell.control, "seed": run.seed, "options": run.options}));
@@ -204,7 +232,7 @@ impl Planned {
         } else {
             ""
         };
-        output.say(&format!("{} planned{more}", counted(lines.len(), "run")));
+        output.info(&format!("{} planned{more}", pluralize(lines.len(), "run")));
         Ok(lines.concat())
     }
 }

@@ -8,7 +8,7 @@ use crate::cli::args::Format;
 use crate::cli::level_name::LevelName;
 use crate::cli::model_name::ModelName;
 
-/// `splitbrain check`.
+/// Arguments for `splitbrain check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
     /// A history in JSON Lines or Jepsen EDN (`-` for stdin), or a run directory.

@@ -1,66 +1,66 @@
-//! What a judgement says, as a document.
+//! Converts the checker's report into a `CheckDocument`.
 
-use checker::judge::{Judgement, ModelKind, Violation};
-use checker::recorded::{History, Recorded, Val};
+use checker::judge::{ModelKind, Report, Violation};
+use checker::recorded::{History, Op, Val};
 use checker::{EventKind, Verdict};
-use results::document::{CheckDocument, CheckedOp, check};
+use results::document::{CheckDocument, WitnessOp, check};
 
 use super::args::CheckArgs;
-use super::{End, needed};
+use super::{Truncation, needed};
 
-/// The document on a judgement; how long it took is filled in by who knows.
-pub(super) fn document(
+/// Builds the document for a report. The caller fills in the timings and the per-level results.
+pub(super) fn build_document(
     args: &CheckArgs,
     model: ModelKind,
     history: &History,
-    judgement: &Judgement,
+    report: &Report,
 ) -> CheckDocument {
-    let key = |key, element| object(history, key, element);
-    let violations = judgement.violations.iter();
+    let key = |key, element| object_label(history, key, element);
+    let violations = report.violations.iter();
     let violations = violations.map(|violation| {
-        let mut shown = in_document(history, violation);
-        shown
+        let mut entry = convert_violation(history, violation);
+        entry
             .steps
             .extend(initial_value_hint(model, history, violation));
-        shown
+        entry
     });
-    let undecided = judgement
+    let undecided = report
         .undecided
         .iter()
-        .map(|undecided| check::Undecided {
+        .map(|undecided| check::UndecidedObject {
             key: key(undecided.key, undecided.element),
-            lacking: undecided.lacking.reason().to_owned(),
-            fits_to_line: undecided.fits_to_line,
+            lacking: undecided.exhausted.reason().to_owned(),
+            fits_to_line: undecided.linearizable_to_line,
             last_line: undecided.last_line,
-            explored_events: undecided.explored as u64,
-            events: undecided.events as u64,
+            explored_events: undecided.explored_events as u64,
+            events: undecided.total_events as u64,
             proved: undecided
-                .conditions
+                .verified_conditions
                 .iter()
                 .map(|c| (*c).to_owned())
                 .collect(),
-            needed: Some(needed::describe(args, undecided)),
+            needed: Some(needed::suggest_limit(args, undecided)),
         });
-    let methods = judgement.methods.iter();
+    let methods = report.methods.iter();
     CheckDocument {
         schema: CheckDocument::SCHEMA.to_owned(),
-        verdict: judgement.verdict(),
-        summary: judgement.summary(),
+        verdict: report.verdict(),
+        summary: report.summary(),
         file: args.file.display().to_string(),
-        model: model.word().to_owned(),
-        level: judgement.level.word().to_owned(),
+        model: model.as_str().to_owned(),
+        level: report.level.as_str().to_owned(),
         operations: history.ops().len() as u64,
-        judged: judgement.judged as u64,
-        objects: judgement.objects as u64,
+        judged: report.checked_ops as u64,
+        objects: report.object_count as u64,
         methods: methods
             .map(|(name, n)| ((*name).to_owned(), *n as u64))
             .collect(),
         coverage: check::Coverage {
-            overlapping: judgement.coverage.overlapping as u64,
-            most_open: judgement.coverage.most_open as u64,
-            exposed_reads: judgement.coverage.exposed_reads as u64,
-            indeterminate: judgement.coverage.indeterminate as u64,
-            during_faults: judgement.coverage.during_faults.map(|count| count as u64),
+            overlapping: report.coverage.overlapping as u64,
+            most_open: report.coverage.max_pending as u64,
+            exposed_reads: report.coverage.exposed_reads as u64,
+            indeterminate: report.coverage.indeterminate as u64,
+            during_faults: report.coverage.during_faults.map(|count| count as u64),
         },
         violations: violations.collect(),
         undecided: undecided.collect(),
@@ -73,29 +73,31 @@ pub(super) fn document(
     }
 }
 
-/// Makes it one about a history that was not judged to its end: what comes then is not known.
-pub(super) fn limit(document: &mut CheckDocument, end: End) {
-    document.broken_off = Some(end.why);
+/// Records that only a prefix of the history was checked. A valid verdict becomes unknown, because
+/// the rest could contain a violation.
+pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncation) {
+    document.broken_off = Some(truncation.reason);
     if document.verdict == Verdict::Valid {
         document.verdict = Verdict::Unknown;
         let summary = document.summary.trim_end_matches('.');
-        document.summary = format!("{summary} up to line {}.", end.line - 1);
+        document.summary = format!("{summary} up to line {}.", truncation.line - 1);
     }
 }
 
-fn in_document(history: &History, violation: &Violation) -> check::Violation {
-    let ops = violation.proof.iter();
-    let ops = ops.map(|op| checked(history, *op, violation.ops.contains(op)));
+fn convert_violation(history: &History, violation: &Violation) -> check::Violation {
+    let ops = violation.witness.iter();
+    let ops = ops.map(|op| convert_op(history, *op, violation.ops.contains(op)));
     check::Violation {
         kind: violation.kind.to_owned(),
-        key: object(history, violation.key, violation.element),
+        key: object_label(history, violation.key, violation.element),
         summary: violation.summary.clone(),
         steps: violation.steps.clone(),
         ops: ops.collect(),
     }
 }
 
-/// Suggests `--initial` for a register that returned an unwritten value before any update ended.
+/// Suggests `--initial` if a register read returned a value that was never written, before any
+/// update had completed.
 fn initial_value_hint(
     model: ModelKind,
     history: &History,
@@ -106,47 +108,46 @@ fn initial_value_hint(
         ModelKind::Register | ModelKind::CasRegister | ModelKind::Kv
     );
     let read = &history.ops()[*violation.ops.first()? as usize];
-    let is_read =
-        |op: &Recorded| matches!(&*history.functions[usize::from(op.function)], "read" | "r");
-    let is_earlier_update = |op: &Recorded| {
-        !is_read(op) && op.key == read.key && op.end == EventKind::Ok && op.ret < read.call
+    let is_read = |op: &Op| matches!(&*history.functions[usize::from(op.function)], "read" | "r");
+    let is_earlier_update = |op: &Op| {
+        !is_read(op) && op.key == read.key && op.outcome == EventKind::Ok && op.ret < read.call
     };
     let is_unwritten = is_register && violation.kind == "thin-air-read" && is_read(read);
     (is_unwritten && !history.ops().iter().any(is_earlier_update)).then(|| {
-        let value = history.values.whole(read.answer);
-        let flag = crate::run::quoted(&value);
+        let value = history.values.to_json(read.response);
+        let flag = crate::run::shell_quote(&value);
         format!("If the register's initial value is {value}, pass `--initial {flag}`.")
     })
 }
 
-/// What an object is called, where there are several.
-fn object(history: &History, key: Val, element: Val) -> Option<String> {
+/// Returns the label of the object with this key and element, or `None` if both are null.
+fn object_label(history: &History, key: Val, element: Val) -> Option<String> {
     let parts = [("", key), ("element ", element)].into_iter();
     let parts = parts.filter(|(_, part)| *part != Val::NULL);
-    let shown = parts.map(|(noun, part)| format!("{noun}{}", history.values.whole(part)));
-    let shown: Vec<String> = shown.collect();
-    (!shown.is_empty()).then(|| shown.join(", "))
+    let labels = parts.map(|(noun, part)| format!("{noun}{}", history.values.to_json(part)));
+    let labels: Vec<String> = labels.collect();
+    (!labels.is_empty()).then(|| labels.join(", "))
 }
 
-fn checked(history: &History, op: u32, is_told: bool) -> CheckedOp {
-    let recorded = &history.ops()[op as usize];
-    let function = &history.functions[usize::from(recorded.function)];
-    let show = |value| history.values.show(value);
-    let did = match (recorded.argument, recorded.answer) {
+fn convert_op(history: &History, index: u32, is_referenced: bool) -> WitnessOp {
+    let operation = &history.ops()[index as usize];
+    let function = &history.functions[usize::from(operation.function)];
+    let show = |value| history.values.display(value);
+    let description = match (operation.argument, operation.response) {
         (Val::NULL, Val::NULL) if &**function != "read" => function.to_string(),
-        (asked, Val::NULL) => format!("{function} {}", show(asked)),
-        (Val::NULL, answered) => format!("{function} {}", show(answered)),
-        (asked, answered) if asked == answered => format!("{function} {}", show(asked)),
-        (asked, answered) => format!("{function} {} = {}", show(asked), show(answered)),
+        (argument, Val::NULL) => format!("{function} {}", show(argument)),
+        (Val::NULL, response) => format!("{function} {}", show(response)),
+        (argument, response) if argument == response => format!("{function} {}", show(argument)),
+        (argument, response) => format!("{function} {} = {}", show(argument), show(response)),
     };
-    CheckedOp {
-        line: recorded.call_line,
-        end_line: (!recorded.is_indeterminate()).then_some(recorded.ret_line),
+    WitnessOp {
+        line: operation.call_line,
+        end_line: (!operation.is_indeterminate()).then_some(operation.ret_line),
         process: history
             .values
-            .show(history.processes[recorded.process as usize]),
-        op: did,
-        has_failed: recorded.end == EventKind::Fail,
-        is_told,
+            .display(history.processes[operation.process as usize]),
+        op: description,
+        has_failed: operation.outcome == EventKind::Fail,
+        is_told: is_referenced,
     }
 }

@@ -1,4 +1,4 @@
-//! `splitbrain check`: a recorded history, judged.
+//! `splitbrain check`: checks a recorded history against a consistency model.
 
 mod args;
 mod document;
@@ -13,258 +13,281 @@ use std::time::{Duration, Instant};
 
 use checker::Verdict;
 use checker::judge::{
-    FailedCas, Guarantee, Judgement, ModelKind, Settings, UnsupportedOp, Violation, level_report,
+    FailedCas, Guarantee, ModelKind, Report, Settings, UnsupportedOp, Violation, build_level_report,
 };
-use checker::recorded::{History, Read, Val, Values};
+use checker::recorded::{History, ParsedHistory, Val, ValueTable};
 use checker::search::Budget;
 use results::Exit;
 use serde_json::json;
 
-use super::Failure;
+use super::CliError;
 use super::args::Format;
 use super::output::{Output, write_file};
-use crate::replay::Recorded;
+use crate::replay::RecordedRun;
 use crate::run::recheck;
 pub(super) use args::CheckArgs;
-use document::document;
+use document::build_document;
 
-pub(super) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, Failure> {
+/// Runs `splitbrain check` on a history file or a run directory.
+pub(super) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
     match args.model {
-        Some(model) => judge_file(args, model.0, output),
-        None if args.file.is_dir() => judge_run(args, output),
+        Some(model) => check_file(args, model.0, output),
+        None if args.file.is_dir() => check_run(args, output),
         None => {
-            let models = ModelKind::ALL.map(ModelKind::word).join(", ");
-            Err(Failure::usage(format!(
+            let models = ModelKind::ALL.map(ModelKind::as_str).join(", ");
+            Err(CliError::usage(format!(
                 "--model is required to check a history file. Available models: {models}"
             )))
         }
     }
 }
 
-/// Judges a recorded run by the checks of its workload.
-fn judge_run(args: &CheckArgs, output: &Output) -> Result<Exit, Failure> {
-    let recorded = Recorded::open(&args.file)?;
+/// Rechecks a run directory with the checks of its workload.
+fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, CliError> {
+    let recorded = RecordedRun::open(&args.file)?;
     let Some(verdict) = &recorded.verdict else {
-        let why = "the run has no verdict.json, so it may not have finished. Pass `--model` to \
+        let message = "the run has no verdict.json, so it may not have finished. Pass `--model` to \
                    check the recorded history";
-        return Err(bad_data(args, why));
+        return Err(bad_data_error(args, message));
     };
     let verdict = recheck(&recorded, verdict)?;
     match args.format {
-        Format::Human => output.print(&output.report(&verdict))?,
+        Format::Human => output.print(&output.render_run_report(&verdict))?,
         Format::Json => output.print(&results::render::to_json(&verdict)?)?,
     }
     Ok(Exit::from_verdict(verdict.verdict))
 }
 
-#[expect(clippy::disallowed_methods, reason = "how long it took")]
-fn judge_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exit, Failure> {
-    let (begun, limits) = (Instant::now(), Limits::new(args));
+#[expect(
+    clippy::disallowed_methods,
+    reason = "measures the elapsed time for the report"
+)]
+fn check_file(args: &CheckArgs, model: ModelKind, output: &Output) -> Result<Exit, CliError> {
+    let (read_start, limits) = (Instant::now(), CheckLimits::new(args));
     let guarantee = Guarantee {
         model,
         level: args.level.map(|level| level.0).unwrap_or_default(),
     };
-    let known = guarantee.check();
-    known.map_err(|error| Failure::usage(format!("--level: {error}")))?;
-    let (mut history, mut end, violation) = recorded(args, model, &limits)?;
-    let settings = settings(args, &mut history.values)?;
-    let read_s = begun.elapsed().as_secs_f64();
+    let validation = guarantee.validate();
+    validation.map_err(|error| CliError::usage(format!("--level: {error}")))?;
+    let (mut history, mut truncation, violation) = load_history(args, model, &limits)?;
+    let settings = build_settings(args, &mut history.values)?;
+    let read_s = read_start.elapsed().as_secs_f64();
 
-    let judging = Instant::now();
-    let is_stopped = violation.is_some();
-    let judgement = match violation {
-        Some(violation) => online::judgement(violation, &history),
-        None => judge(args, guarantee, &settings, &mut history, &limits, &mut end)?,
+    let check_start = Instant::now();
+    let stopped_early = violation.is_some();
+    let report = match violation {
+        Some(violation) => online::violation_report(violation, &history),
+        None => check_supported_prefix(
+            args,
+            guarantee,
+            &settings,
+            &mut history,
+            &limits,
+            &mut truncation,
+        )?,
     };
-    let mut document = document(args, model, &history, &judgement);
-    if is_stopped {
+    let mut document = build_document(args, model, &history, &report);
+    if stopped_early {
         document.summary += " Checking stopped at the first violation.";
     }
-    if let Some(report) = &judgement.levels {
-        levels::add(&mut document, report);
+    if let Some(by_level) = &report.levels {
+        levels::add_level_results(&mut document, by_level);
     } else if document.verdict == Verdict::Invalid
         && args.level.is_none()
         && !args.stop_on_violation
         && guarantee.model.has_levels()
     {
-        // Which weaker levels hold.
-        let report = limits.within(|budget| level_report(&history, &settings, None, budget));
-        levels::add(
+        // Determine which weaker levels still hold.
+        let by_level =
+            limits.with_budget(|budget| build_level_report(&history, &settings, None, budget));
+        levels::add_level_results(
             &mut document,
-            &report.map_err(|misfit| bad_data(args, misfit))?,
+            &by_level.map_err(|error| bad_data_error(args, error))?,
         );
     }
-    if let Some(end) = end {
-        document::limit(&mut document, end);
+    if let Some(truncation) = truncation {
+        document::mark_truncated(&mut document, truncation);
     }
     document.read_s = read_s;
-    document.check_s = judging.elapsed().as_secs_f64();
+    document.check_s = check_start.elapsed().as_secs_f64();
     if let Some(file) = &args.order {
-        write_file(file, orders(&history, &judgement))?;
+        write_file(file, format_linearizations(&history, &report))?;
     }
     if let Some(file) = &args.html {
         let linearized =
             (guarantee.level == checker::Level::Linearizable).then_some((model, &settings));
         write_file(
             file,
-            crate::report::history_page(&document, &history, linearized),
+            crate::report::render_history_html(&document, &history, linearized),
         )?;
     }
     match args.format {
-        Format::Human => output.print(&output.history(&document, args.level.is_some()))?,
+        Format::Human => {
+            output.print(&output.render_history_report(&document, args.level.is_some()))?
+        }
         Format::Json => output.print(&results::render::to_json(&document)?)?,
     }
-    let is_whole = document.broken_off.is_none();
+    let is_complete = document.broken_off.is_none();
     Ok(match document.verdict {
         Verdict::Invalid => Exit::Invalid,
-        _ if !is_whole => Exit::BadData,
+        _ if !is_complete => Exit::BadData,
         verdict => Exit::from_verdict(verdict),
     })
 }
 
-/// What may be used for all judging together; time that passes while a history is read, or waited
-/// for, does not count.
-struct Limits {
-    time: Option<Duration>,
+/// The time and memory limits shared by all checks of one history. Time spent reading or waiting
+/// for input does not count.
+struct CheckLimits {
+    timeout: Option<Duration>,
     memory_bytes: usize,
     spent: Cell<Duration>,
 }
 
-impl Limits {
+impl CheckLimits {
     fn new(args: &CheckArgs) -> Self {
         Self {
-            time: args.timeout.map(Duration::from_secs),
+            timeout: args.timeout.map(Duration::from_secs),
             memory_bytes: args.memory.saturating_mul(1 << 20),
             spent: Cell::default(),
         }
     }
 
-    /// Judges with what is left.
-    #[expect(clippy::disallowed_methods, reason = "the limit")]
-    fn within<T>(&self, judge: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let begun = Instant::now();
-        let left = self.time.map(|time| time.saturating_sub(self.spent.get()));
-        let is_over = || left.is_some_and(|left| begun.elapsed() >= left);
-        let judged = judge(&Budget::new(self.memory_bytes, &is_over));
-        self.spent.set(self.spent.get() + begun.elapsed());
-        judged
+    /// Calls `check` with the remaining budget and adds its running time to the time spent.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the timeout is measured in real time"
+    )]
+    fn with_budget<T>(&self, check: impl FnOnce(&Budget<'_>) -> T) -> T {
+        let start = Instant::now();
+        let remaining = self
+            .timeout
+            .map(|time| time.saturating_sub(self.spent.get()));
+        let is_expired = || remaining.is_some_and(|left| start.elapsed() >= left);
+        let result = check(&Budget::new(self.memory_bytes, &is_expired));
+        self.spent.set(self.spent.get() + start.elapsed());
+        result
     }
 }
 
-/// Why not all of a file was judged.
-struct End {
-    /// The first line that was not.
+/// The position at which checking stopped before the end of the file, and the reason.
+struct Truncation {
+    /// The first line that was not checked.
     line: u32,
-    why: String,
+    reason: String,
 }
 
-impl End {
-    fn new(line: u32, why: &impl ToString) -> Self {
-        let why = why.to_string();
-        Self { line, why }
+impl Truncation {
+    fn new(line: u32, reason: &impl ToString) -> Self {
+        let reason = reason.to_string();
+        Self { line, reason }
     }
 }
 
-/// The operations of the file, why they are not all, and what was found wrong on the way.
-fn recorded(
+/// Loads the history and applies `--independent`. Also returns the truncation caused by malformed
+/// input and the violation found by `--stop-on-violation`, if any.
+fn load_history(
     args: &CheckArgs,
     model: ModelKind,
-    limits: &Limits,
-) -> Result<(History, Option<End>, Option<Violation>), Failure> {
+    limits: &CheckLimits,
+) -> Result<(History, Option<Truncation>, Option<Violation>), CliError> {
     let online::ReadOutcome {
         read: (mut history, error),
         violation,
-    } = came(args, model, limits)?;
-    let mut end = error.map(|error| End::new(error.line, &error));
+    } = read_input(args, model, limits)?;
+    let mut truncation = error.map(|error| Truncation::new(error.line, &error));
     if args.independent
-        && let Err(error) = history.untuple()
+        && let Err(error) = history.split_key_tuples()
     {
-        end = Some(End::new(error.line, &error));
+        truncation = Some(Truncation::new(error.line, &error));
     }
     if history.ops().is_empty() {
-        let why = end.map_or_else(
+        let message = truncation.map_or_else(
             || "the history contains no operations".to_owned(),
-            |end| end.why,
+            |truncation| truncation.reason,
         );
-        return Err(bad_data(args, why));
+        return Err(bad_data_error(args, message));
     }
-    Ok((history, end, violation))
+    Ok((history, truncation, violation))
 }
 
-/// Judges what stands before the first operation that the model does not have.
-fn judge(
+/// Checks the history. If the model does not support an operation, truncates the history before
+/// that operation and checks the prefix.
+fn check_supported_prefix(
     args: &CheckArgs,
     guarantee: Guarantee,
     settings: &Settings,
     history: &mut History,
-    limits: &Limits,
-    end: &mut Option<End>,
-) -> Result<Judgement, Failure> {
-    let mut refused: Option<UnsupportedOp> = None;
+    limits: &CheckLimits,
+    truncation: &mut Option<Truncation>,
+) -> Result<Report, CliError> {
+    let mut first_error: Option<UnsupportedOp> = None;
     loop {
-        let misfit = match limits.within(|budget| guarantee.judge(settings, history, budget)) {
-            Ok(judgement) => return Ok(judgement),
-            Err(misfit) => misfit,
-        };
-        let line = misfit.line;
-        *history = history.before(line);
-        // Without its answer, which came later, another one may be refused as well.
-        let refused = refused.get_or_insert(misfit);
+        let unsupported =
+            match limits.with_budget(|budget| guarantee.check(settings, history, budget)) {
+                Ok(report) => return Ok(report),
+                Err(error) => error,
+            };
+        let line = unsupported.line;
+        *history = history.prefix(line);
+        // Truncation removes later responses, which can make another operation unsupported. Report
+        // the original error.
+        let first_error = first_error.get_or_insert(unsupported);
         if history.ops().is_empty() {
-            return Err(bad_data(args, refused));
+            return Err(bad_data_error(args, first_error));
         }
-        *end = Some(End::new(line, refused));
+        *truncation = Some(Truncation::new(line, first_error));
     }
 }
 
-fn bad_data(args: &CheckArgs, why: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::BadData, format!("{}: {why}", args.file.display()))
+fn bad_data_error(args: &CheckArgs, reason: impl std::fmt::Display) -> CliError {
+    CliError::new(Exit::BadData, format!("{}: {reason}", args.file.display()))
 }
 
-/// All of the history, or what of it came before its first violation was there.
-fn came(
+/// Reads the whole history, or only up to the first violation with `--stop-on-violation`.
+fn read_input(
     args: &CheckArgs,
     model: ModelKind,
-    limits: &Limits,
-) -> Result<online::ReadOutcome, Failure> {
+    limits: &CheckLimits,
+) -> Result<online::ReadOutcome, CliError> {
     if args.stop_on_violation {
-        return online::read(args, model, limits);
+        return online::read_until_violation(args, model, limits);
     }
     Ok(online::ReadOutcome {
-        read: history(&args.file)?,
+        read: read_history(&args.file)?,
         violation: None,
     })
 }
 
-/// The history in a file, or in the directory of a run.
-fn history(file: &Path) -> Result<Read, Failure> {
+/// Reads the history from a file, a run directory or stdin.
+fn read_history(file: &Path) -> Result<ParsedHistory, CliError> {
     let history = checker::recorded::read(input::open(file)?);
-    history.map_err(|error| input::unreadable(file, error))
+    history.map_err(|error| input::read_error(file, error))
 }
 
-fn settings(args: &CheckArgs, values: &mut Values) -> Result<Settings, Failure> {
+fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings, CliError> {
     let initial = serde_json::from_str(&args.initial)
-        .map_err(|error| Failure::usage(format!("--initial {}: {error}", args.initial)))?;
+        .map_err(|error| CliError::usage(format!("--initial {}: {error}", args.initial)))?;
     Ok(Settings {
-        initial: values.number(&initial),
+        initial: values.intern(&initial),
         failed_cas: if args.failed_cas_found_another {
-            FailedCas::FoundAnother
+            FailedCas::Mismatch
         } else {
-            FailedCas::DidNothing
+            FailedCas::NoEffect
         },
         permits: args.permits,
-        with_orders: args.order.is_some(),
+        with_linearizations: args.order.is_some(),
     })
 }
 
-/// A line for each object that has a linearization: its operations by the lines in which they
-/// begin.
-fn orders(history: &History, judgement: &Judgement) -> String {
+/// Formats the `--order` file, which has one JSON line per linearized object. Each operation is
+/// identified by the line number of its invocation.
+fn format_linearizations(history: &History, report: &Report) -> String {
     let line = |op: &u32| history.ops()[*op as usize].call_line;
-    let of_object = |(key, order): &(Val, Vec<u32>)| {
+    let format_object = |(key, order): &(Val, Vec<u32>)| {
         let lines: Vec<u32> = order.iter().map(line).collect();
-        let key = history.values.whole(*key);
+        let key = history.values.to_json(*key);
         format!("{{\"key\":{key},\"lines\":{}}}\n", json!(lines))
     };
-    judgement.orders.iter().map(of_object).collect()
+    report.linearizations.iter().map(format_object).collect()
 }

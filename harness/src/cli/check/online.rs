@@ -1,112 +1,118 @@
-//! `check --stop-on-violation`: a history is judged while it comes.
+//! `check --stop-on-violation`: checks a history incrementally while it is being read.
 
 use std::io;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 
-use checker::judge::{Judgement, ModelKind, Online, Violation};
-use checker::recorded::{History, Read, Reader};
+use checker::judge::{ModelKind, OnlineChecker, Report, Violation};
+use checker::recorded::{History, HistoryReader, ParsedHistory};
 
 use super::args::CheckArgs;
-use super::{Limits, input, settings};
-use crate::cli::Failure;
+use super::{CheckLimits, build_settings, input};
+use crate::cli::CliError;
 
-/// How much is read at once.
+/// The size of the buffer for each read.
 const BLOCK_BYTES: usize = 1 << 16;
-/// How many blocks wait at most.
-const BLOCKS: usize = 64;
+/// The capacity of the channel from the reader thread, in blocks.
+const MAX_QUEUED_BLOCKS: usize = 64;
 
-/// What came until the first violation, or until the end.
+/// The history read up to the first violation or the end of the input, and the violation, if any.
 pub(super) struct ReadOutcome {
-    pub(super) read: Read,
+    pub(super) read: ParsedHistory,
     pub(super) violation: Option<Violation>,
 }
 
-/// Reads until there is a violation. What has come is judged when it has grown enough, and whenever
-/// nothing else is there to do: a violation is reported as soon as it is there, and reading is not
-/// held up by judging the same again and again.
-pub(super) fn read(
+/// Reads and checks the history until the first violation or the end of the input.
+///
+/// A check runs when the history has grown enough, and whenever no input is available. This reports
+/// violations promptly without rechecking the same operations after every block.
+pub(super) fn read_until_violation(
     args: &CheckArgs,
     model: ModelKind,
-    limits: &Limits,
-) -> Result<ReadOutcome, Failure> {
-    let blocks = blocks(&args.file)?;
-    let mut watch = Watch {
+    limits: &CheckLimits,
+) -> Result<ReadOutcome, CliError> {
+    let blocks = spawn_reader(&args.file)?;
+    let mut stream = StreamChecker {
         args,
         model,
         limits,
-        reader: Reader::default(),
+        reader: HistoryReader::default(),
         online: None,
-        has_ended: false,
+        is_done: false,
     };
     loop {
         let block = match blocks.try_recv() {
-            Err(TryRecvError::Empty) => match watch.settle() {
-                Some(violation) => return Ok(watch.over(Some(violation))),
+            Err(TryRecvError::Empty) => match stream.check_remaining() {
+                Some(violation) => return Ok(stream.finish(Some(violation))),
                 None => blocks.recv().ok(),
             },
             block => block.ok(),
         };
         let Some(block) = block else {
-            return Ok(watch.over(None));
+            return Ok(stream.finish(None));
         };
-        let block = block.map_err(|error| input::unreadable(&args.file, error))?;
-        let found = watch.feed(&block)?;
-        if found.is_some() || watch.has_ended {
-            return Ok(watch.over(found));
+        let block = block.map_err(|error| input::read_error(&args.file, error))?;
+        let found = stream.feed(&block)?;
+        if found.is_some() || stream.is_done {
+            return Ok(stream.finish(found));
         }
     }
 }
 
-/// The judgement of a history that ended with this violation.
-pub(super) fn judgement(violation: Violation, history: &History) -> Judgement {
-    Judgement {
+/// Builds the report for a history whose online check stopped at `violation`.
+pub(super) fn violation_report(violation: Violation, history: &History) -> Report {
+    Report {
         noun: "object",
-        objects: 1,
-        judged: history.ops().len(),
+        object_count: 1,
+        checked_ops: history.ops().len(),
         violations: vec![violation],
         methods: [("online", 1)].into(),
-        ..Judgement::default()
+        ..Report::default()
     }
 }
 
-struct Watch<'a> {
+/// An incremental parser combined with an online checker.
+struct StreamChecker<'a> {
     args: &'a CheckArgs,
     model: ModelKind,
-    limits: &'a Limits,
-    reader: Reader,
-    online: Option<Online>,
-    /// Nothing that comes can be judged, because of a mistake or an operation that is refused.
-    has_ended: bool,
+    limits: &'a CheckLimits,
+    reader: HistoryReader,
+    online: Option<OnlineChecker>,
+    /// Whether further input cannot be checked, because of a parse error, an unsupported operation
+    /// or the end of the history.
+    is_done: bool,
 }
 
-impl Watch<'_> {
-    fn feed(&mut self, block: &[u8]) -> Result<Option<Violation>, Failure> {
+impl StreamChecker<'_> {
+    fn feed(&mut self, block: &[u8]) -> Result<Option<Violation>, CliError> {
         self.reader.feed(block);
         if self.online.is_none()
-            && let Some(values) = self.reader.values()
+            && let Some(values) = self.reader.values_mut()
         {
-            let settings = settings(self.args, values)?;
-            self.online = Some(self.model.online(&settings));
+            let settings = build_settings(self.args, values)?;
+            self.online = Some(self.model.online_checker(&settings));
         }
-        let (Some(online), Some(history)) = (&mut self.online, self.reader.so_far()) else {
+        let (Some(online), Some(history)) = (&mut self.online, self.reader.history()) else {
             return Ok(None);
         };
-        let found = self.limits.within(|budget| online.advance(history, budget));
-        self.has_ended = found.is_err() || self.reader.has_ended();
-        // An operation that the model does not have only ends the reading here. It is reported
-        // after the operations before it have been checked.
+        let found = self
+            .limits
+            .with_budget(|budget| online.advance(history, budget));
+        self.is_done = found.is_err() || self.reader.is_done();
+        // An unsupported operation only stops the reading here. It is reported after the operations
+        // before it have been checked.
         Ok(found.ok().flatten())
     }
 
-    fn settle(&mut self) -> Option<Violation> {
-        let (online, history) = (self.online.as_mut()?, self.reader.so_far()?);
-        self.limits.within(|budget| online.settle(history, budget))
+    fn check_remaining(&mut self) -> Option<Violation> {
+        let (online, history) = (self.online.as_mut()?, self.reader.history()?);
+        self.limits
+            .with_budget(|budget| online.flush(history, budget))
     }
 
-    fn over(self, violation: Option<Violation>) -> ReadOutcome {
+    fn finish(self, violation: Option<Violation>) -> ReadOutcome {
         let (history, error) = self.reader.finish();
-        // Behind a violation a line may have come in part.
+        // Stopping at a violation can leave a partial last line, so ignore the parse error.
         let error = error.filter(|_| violation.is_none());
         ReadOutcome {
             read: (history, error),
@@ -115,17 +121,18 @@ impl Watch<'_> {
     }
 }
 
-/// Blocks as they come. A thread waits for them, so that judging goes on while nothing comes.
-fn blocks(file: &Path) -> Result<Receiver<io::Result<Vec<u8>>>, Failure> {
+/// Spawns a thread that reads `file` in blocks, so that checking can continue while the read is
+/// blocked.
+fn spawn_reader(file: &Path) -> Result<Receiver<io::Result<Vec<u8>>>, CliError> {
     let input = input::open(file)?;
-    let (sender, receiver) = sync_channel(BLOCKS);
+    let (sender, receiver) = sync_channel(MAX_QUEUED_BLOCKS);
     std::thread::Builder::new()
         .name("history".to_owned())
-        .spawn(move || pass_on(input, &sender))?;
+        .spawn(move || forward_blocks(input, &sender))?;
     Ok(receiver)
 }
 
-fn pass_on(mut input: impl io::Read, sender: &SyncSender<io::Result<Vec<u8>>>) {
+fn forward_blocks(mut input: impl io::Read, sender: &SyncSender<io::Result<Vec<u8>>>) {
     loop {
         let mut block = vec![0; BLOCK_BYTES];
         let block = match input.read(&mut block) {
@@ -137,9 +144,9 @@ fn pass_on(mut input: impl io::Read, sender: &SyncSender<io::Result<Vec<u8>>>) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             Err(error) => Err(error),
         };
-        // The receiver is gone once a violation was found.
-        let is_over = block.is_err();
-        if sender.send(block).is_err() || is_over {
+        // Stop after a read error, or when the receiver has been dropped because checking is done.
+        let is_error = block.is_err();
+        if sender.send(block).is_err() || is_error {
             return;
         }
     }

@@ -10,11 +10,11 @@ use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory};
 
 use super::args::Cli;
-use pages::{PAGES, Page};
+use pages::{HelpPage, PAGES};
 
 const GLOBAL_HEADING: &str = "Global options";
 
-/// How much the help shows.
+/// The level of detail of the help output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Layout {
     /// `-h`: the essential flags, on one screen of 80 by 24 characters.
@@ -36,22 +36,22 @@ pub(super) fn get_matches() -> ArgMatches {
             }
             _ => error.exit(),
         };
-        let help = command(layout).try_get_matches().err();
+        let help = build_command(layout).try_get_matches().err();
         help.unwrap_or(error).exit()
     })
 }
 
-/// Returns the purpose and the shell command of each example of a command.
+/// Returns the examples for a subcommand, as (description, command line) pairs.
 pub(super) fn examples(command: &str) -> &'static [(&'static str, &'static str)] {
-    page(command).map_or(&[], |page| page.examples)
+    find_page(command).map_or(&[], |page| page.examples)
 }
 
-fn page(command: &str) -> Option<&'static Page> {
+fn find_page(command: &str) -> Option<&'static HelpPage> {
     PAGES.iter().find(|page| page.command == command)
 }
 
-/// Returns the command line definition with its help laid out.
-pub(super) fn command(layout: Layout) -> Command {
+/// Builds the clap command with its help formatted for `layout`.
+pub(super) fn build_command(layout: Layout) -> Command {
     // The automatic help and version flags cannot be given a heading.
     let flag = |name: &'static str, short, action, help: &'static str| {
         let flag = Arg::new(name).short(short).long(name).global(true);
@@ -64,28 +64,28 @@ pub(super) fn command(layout: Layout) -> Command {
         .disable_help_subcommand(layout == Layout::Brief)
         .arg(flag("help", 'h', ArgAction::Help, help))
         .arg(flag("version", 'V', ArgAction::Version, "Print version"))
-        .mut_subcommands(|command| lay_out(command, layout));
-    lay_out(root, layout)
+        .mut_subcommands(|command| apply_layout(command, layout));
+    apply_layout(root, layout)
 }
 
-fn lay_out(command: Command, layout: Layout) -> Command {
-    let Some(page) = page(command.get_name()) else {
+fn apply_layout(command: Command, layout: Layout) -> Command {
+    let Some(page) = find_page(command.get_name()) else {
         return command;
     };
     let command = group_flags(command, page);
     if layout == Layout::Manual {
         return command;
     }
-    let template = template(&command, page, layout);
+    let template = help_template(&command, page, layout);
     let command = command.help_template(template);
-    let command = command.mut_args(|arg| compact(arg, layout));
+    let command = command.mut_args(|arg| compact_help(arg, layout));
     match layout {
-        Layout::Brief => hide_inessential(command, page),
+        Layout::Brief => hide_nonessential(command, page),
         _ => command,
     }
 }
 
-fn template(command: &Command, page: &Page, layout: Layout) -> String {
+fn help_template(command: &Command, page: &HelpPage, layout: Layout) -> String {
     let examples = page.examples.iter().map(|(purpose, line)| match layout {
         Layout::Brief => format!("  {line}\n"),
         _ => format!("  # {purpose}\n  {line}\n"),
@@ -101,21 +101,21 @@ fn template(command: &Command, page: &Page, layout: Layout) -> String {
 }
 
 /// Sorts the flags and assigns their headings: essential, ungrouped, grouped, and global.
-fn group_flags(mut command: Command, page: &Page) -> Command {
+fn group_flags(mut command: Command, page: &HelpPage) -> Command {
     let essential = page.essential.split(' ').map(|flag| (0, None, flag));
     let grouped = page.groups.iter().flat_map(|group| {
         let flags = group.flags.split(' ');
         flags.map(|flag| (2, Some(group.heading), flag))
     });
     let listed: Vec<_> = essential.chain(grouped).collect();
-    let place = |arg: &Arg| match listed.iter().position(|l| arg.get_long() == Some(l.2)) {
+    let sort_key = |arg: &Arg| match listed.iter().position(|l| arg.get_long() == Some(l.2)) {
         Some(index) => (listed[index].0, index, listed[index].1),
         None if arg.is_global_set() => (3, 0, Some(GLOBAL_HEADING)),
         None => (1, 0, None),
     };
     let flags = command.get_arguments().filter(|arg| !arg.is_positional());
     let mut flags: Vec<_> = flags
-        .map(|arg| (place(arg), arg.get_id().clone()))
+        .map(|arg| (sort_key(arg), arg.get_id().clone()))
         .collect();
     flags.sort_by_key(|(place, _)| *place);
     // `mut_arg` moves the flag to the end, and clap prints headings in order of first use.
@@ -127,7 +127,7 @@ fn group_flags(mut command: Command, page: &Page) -> Command {
 
 /// Merges an argument's long help and possible values into its short help. If any argument had
 /// long help, clap would spread every flag over three or more lines.
-fn compact(arg: Arg, layout: Layout) -> Arg {
+fn compact_help(arg: Arg, layout: Layout) -> Arg {
     let long = arg.get_long_help().filter(|_| layout == Layout::Full);
     let text = long.or(arg.get_help()).map(ToString::to_string);
     let text = text.unwrap_or_default().replace("]\n\n", "]. ");
@@ -155,7 +155,7 @@ fn compact(arg: Arg, layout: Layout) -> Arg {
 }
 
 /// Hides all but the essential flags and subcommands, and points to `--help` for the rest.
-fn hide_inessential(command: Command, page: &Page) -> Command {
+fn hide_nonessential(command: Command, page: &HelpPage) -> Command {
     let is_essential = |name: &str| page.essential.split(' ').any(|other| other == name);
     let visible = command.get_subcommands().filter(|sub| !sub.is_hide_set());
     let others: Vec<&str> = visible.map(Command::get_name).collect();
@@ -187,7 +187,7 @@ mod tests {
     #[test]
     fn every_layout_is_a_valid_command() {
         for layout in [Layout::Brief, Layout::Full, Layout::Manual] {
-            command(layout).debug_assert();
+            build_command(layout).debug_assert();
         }
     }
 
@@ -217,10 +217,10 @@ mod tests {
             flags.any(|flag| flag == name) || command.find_subcommand(name).is_some()
         };
         for page in PAGES {
-            let own = root.find_subcommand(page.command).unwrap_or(&root);
-            assert_eq!(own.get_name(), page.command);
+            let subcommand = root.find_subcommand(page.command).unwrap_or(&root);
+            assert_eq!(subcommand.get_name(), page.command);
             for name in page.essential.split_whitespace() {
-                assert!(has(own, name), "{}: {name}", page.command);
+                assert!(has(subcommand, name), "{}: {name}", page.command);
             }
             for name in page.groups.iter().flat_map(|group| group.flags.split(' ')) {
                 assert!(root.get_subcommands().any(|sub| has(sub, name)), "{name}");

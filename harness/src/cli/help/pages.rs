@@ -1,72 +1,73 @@
 //! The content of each command's help: examples, and the order and grouping of its flags.
 
-/// The help of one command.
-pub(super) struct Page {
+/// The help content for one command.
+pub(super) struct HelpPage {
     pub(super) command: &'static str,
-    /// The purpose and the shell command of each example.
+    /// The examples, as (description, command line) pairs.
     pub(super) examples: &'static [(&'static str, &'static str)],
     /// The flags or subcommands that `-h` shows, separated by spaces. `--help` lists them first.
     pub(super) essential: &'static str,
-    /// The sections for the other flags. A flag in none of them follows the essential ones.
-    pub(super) groups: &'static [Group],
+    /// The sections for the remaining flags. Ungrouped flags are listed after the essential ones.
+    pub(super) groups: &'static [FlagGroup],
 }
 
-/// A section of `--help`.
-pub(super) struct Group {
+/// A group of flags under one heading in `--help`.
+pub(super) struct FlagGroup {
     pub(super) heading: &'static str,
     /// Long flag names, separated by spaces. A command need not have all of them.
     pub(super) flags: &'static str,
 }
 
-const WORKLOAD: Group = Group {
+const WORKLOAD: FlagGroup = FlagGroup {
     heading: "Workload",
     flags: "concurrency nodes timeout init-timeout topology key-count max-writes-per-key \
             max-txn-length",
 };
-const NETWORK: Group = Group {
+const NETWORK: FlagGroup = FlagGroup {
     heading: "Network and faults",
     flags: "nemesis-interval latency latency-dist loss duplicate service-failure",
 };
-const CHECKS: Group = Group {
+const CHECKS: FlagGroup = FlagGroup {
     heading: "Checks",
     flags: "consistency-models availability recovery max-msgs-per-op max-latency-median \
             max-latency-max lenient strict without",
 };
-const SUBMISSIONS: Group = Group {
+const SUBMISSIONS: FlagGroup = FlagGroup {
     heading: "Submissions",
     flags: "dir jobs program build build-limit",
 };
-const EXECUTION: Group = Group {
+const EXECUTION: FlagGroup = FlagGroup {
     heading: "Execution",
     flags: "test-count stop-on-violation time verify explore",
 };
-const LIMITS: Group = Group {
+const LIMITS: FlagGroup = FlagGroup {
     heading: "Limits and sandbox",
     flags: "wall-limit cpu-limit memory-limit sandbox sandbox-read env",
 };
-const OUTPUT: Group = Group {
+const OUTPUT: FlagGroup = FlagGroup {
     heading: "Output",
     flags: "out format order log-stderr log-net-send log-net-recv",
 };
-const REPORTS: Group = Group {
+const REPORTS: FlagGroup = FlagGroup {
     heading: "Reports",
     flags: "html junit markdown csv gradescope ctrf tap perfetto shiviz events github classroom",
 };
-const MODEL: Group = Group {
+const MODEL: FlagGroup = FlagGroup {
     heading: "Model options",
     flags: "initial permits failed-cas-found-another",
 };
-const SEARCH: Group = Group {
+const SEARCH: FlagGroup = FlagGroup {
     heading: "Search",
     flags: "timeout memory stop-on-violation",
 };
-const RUN_FILTERS: Group = Group {
+const RUN_FILTERS: FlagGroup = FlagGroup {
     heading: "Options for `list runs`",
     flags: "workload program verdict anomaly seed since limit store format",
 };
 
-pub(super) const PAGES: &[Page] = &[
-    Page {
+/// The help pages of the root command and all visible subcommands.
+pub(super) const PAGES: &[HelpPage] = &[
+    HelpPage {
         command: "splitbrain",
         examples: &[
             (
@@ -85,7 +86,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "test grade campaign cluster check replay shrink new list explain",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "test",
         examples: &[
             (
@@ -106,7 +107,7 @@ pub(super) const PAGES: &[Page] = &[
             WORKLOAD, NETWORK, CHECKS, EXECUTION, LIMITS, OUTPUT, REPORTS,
         ],
     },
-    Page {
+    HelpPage {
         command: "grade",
         examples: &[
             (
@@ -125,7 +126,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "bin all item full seed",
         groups: &[SUBMISSIONS, CHECKS, EXECUTION, LIMITS, OUTPUT, REPORTS],
     },
-    Page {
+    HelpPage {
         command: "campaign",
         examples: &[
             (
@@ -144,7 +145,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "jobs shard out dry-run",
         groups: &[CHECKS, EXECUTION, LIMITS, OUTPUT, REPORTS],
     },
-    Page {
+    HelpPage {
         command: "merge",
         examples: &[
             (
@@ -159,7 +160,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "out",
         groups: &[OUTPUT, REPORTS],
     },
-    Page {
+    HelpPage {
         command: "check-suite",
         examples: &[
             (
@@ -178,7 +179,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "bin broken quick",
         groups: &[LIMITS, OUTPUT],
     },
-    Page {
+    HelpPage {
         command: "cluster",
         examples: &[
             (
@@ -197,7 +198,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "dir bin seed",
         groups: &[LIMITS, OUTPUT, REPORTS],
     },
-    Page {
+    HelpPage {
         command: "check",
         examples: &[
             (
@@ -217,7 +218,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "model level independent html",
         groups: &[MODEL, SEARCH, OUTPUT],
     },
-    Page {
+    HelpPage {
         command: "replay",
         examples: &[
             ("Replay the latest run", "splitbrain replay"),
@@ -233,7 +234,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "bin out",
         groups: &[EXECUTION, LIMITS],
     },
-    Page {
+    HelpPage {
         command: "shrink",
         examples: &[
             ("Shrink the latest run", "splitbrain shrink"),
@@ -245,7 +246,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "bin out max-runs max-seconds",
         groups: &[LIMITS, OUTPUT],
     },
-    Page {
+    HelpPage {
         command: "report",
         examples: &[
             (
@@ -264,7 +265,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "compare bundle html junit",
         groups: &[OUTPUT, REPORTS],
     },
-    Page {
+    HelpPage {
         command: "serve",
         examples: &[
             ("Serve runs/ at http://127.0.0.1:8080/", "splitbrain serve"),
@@ -276,7 +277,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "port",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "prune",
         examples: &[
             ("Keep the 20 newest results", "splitbrain prune --keep 20"),
@@ -288,7 +289,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "older-than keep max-size dry-run",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "list",
         examples: &[
             (
@@ -307,7 +308,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "",
         groups: &[RUN_FILTERS],
     },
-    Page {
+    HelpPage {
         command: "explain",
         examples: &[
             (
@@ -327,7 +328,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "file",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "node",
         examples: &[
             (
@@ -346,7 +347,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "bug",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "new",
         examples: &[
             (
@@ -361,7 +362,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "doctor",
         examples: &[
             ("Check this machine", "splitbrain doctor"),
@@ -373,7 +374,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "schema",
         examples: &[
             (
@@ -388,7 +389,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "completions",
         examples: &[
             (
@@ -403,7 +404,7 @@ pub(super) const PAGES: &[Page] = &[
         essential: "",
         groups: &[],
     },
-    Page {
+    HelpPage {
         command: "man",
         examples: &[
             ("Read the manual", "splitbrain man | man -l -"),

@@ -1,4 +1,4 @@
-//! Runs candidates, and keeps the smallest that fails.
+//! Runs shrink candidates and keeps the smallest one that fails.
 
 use std::fs;
 use std::io;
@@ -8,111 +8,126 @@ use std::time::{Duration, Instant};
 use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
 
-use super::super::Failure;
-use super::super::again::Again;
+use super::super::CliError;
+use super::super::again::TrialRunner;
 use super::super::args::ShrinkArgs;
-use super::super::replay::compared;
+use super::super::replay::compare_journals;
 use crate::plan::Plan;
-use crate::replay::{Comparison, Recorded};
+use crate::replay::{Comparison, RecordedRun};
 use crate::run::replay_command;
-use crate::shrink::{Issued, Shrinker, Target, Trial};
+use crate::shrink::{FailureSignature, OperationCollector, Shrinker, TrialOutcome};
 
-/// Runs candidates.
-pub(super) struct Bench<'a> {
-    pub(super) again: Again<'a>,
-    pub(super) out: Out,
-    pub(super) target: Target,
+/// A runner that tests candidate plans for the target failure.
+pub(super) struct CandidateRunner<'a> {
+    pub(super) trial_runner: TrialRunner<'a>,
+    pub(super) dirs: OutputDirs,
+    pub(super) target: FailureSignature,
 }
 
-impl Bench<'_> {
-    /// Runs a candidate; one that fails becomes the best.
-    pub(super) fn attempt(&mut self, plan: &Plan, label: &str) -> Result<Trial, Failure> {
-        let mut issued = Issued::new(plan);
-        let candidate = self.out.candidate.clone();
-        let mut watcher = |event: &workloads::Event| issued.take(event);
-        let verdict = self.again.run(plan, &candidate, label, &mut watcher)?;
-        if verdict.interrupted || !self.target.is_shown_by(&verdict.checks) {
-            return Ok(Trial::Passes);
+impl CandidateRunner<'_> {
+    /// Runs a candidate. If it reproduces the target failure, it replaces the best run.
+    pub(super) fn try_candidate(
+        &mut self,
+        plan: &Plan,
+        label: &str,
+    ) -> Result<TrialOutcome, CliError> {
+        let mut issued = OperationCollector::new(plan);
+        let candidate = self.dirs.candidate.clone();
+        let mut watcher = |event: &workloads::Event| issued.on_event(event);
+        let verdict = self
+            .trial_runner
+            .run(plan, &candidate, label, &mut watcher)?;
+        if verdict.interrupted || !self.target.matches(&verdict.checks) {
+            return Ok(TrialOutcome::NotReproduced);
         }
-        self.out.keep_candidate()?;
-        Ok(Trial::Fails(issued.into_operations()))
+        self.dirs.promote_candidate()?;
+        Ok(TrialOutcome::Reproduced(issued.into_operations()))
     }
 
-    /// Runs what the shrinker tries; false when something ended it before its end.
-    #[expect(clippy::disallowed_methods, reason = "people wait for it only so long")]
+    /// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal
+    /// stopped the search early.
+    #[expect(clippy::disallowed_methods, reason = "--max-seconds is real time")]
     pub(super) fn search(
         &mut self,
         shrinker: &mut Shrinker,
         args: &ShrinkArgs,
-    ) -> Result<bool, Failure> {
-        let begun = Instant::now();
+    ) -> Result<bool, CliError> {
+        let started_at = Instant::now();
         let limit = Duration::from_secs(args.max_seconds);
         let mut failure = Ok(());
-        let is_complete = shrinker.shrink(|candidate, so_far| {
-            if so_far.runs() >= args.max_runs || begun.elapsed() >= limit {
+        let is_complete = shrinker.shrink(|candidate, state| {
+            if state.run_count() >= args.max_runs || started_at.elapsed() >= limit {
                 return None;
             }
-            let (_, size) = so_far.sizes();
-            let label = format!("attempt {} (smallest so far: {size})", so_far.runs() + 1);
-            let trial = self.attempt(candidate, &label);
+            let (_, size) = state.sizes();
+            let label = format!(
+                "attempt {} (smallest so far: {size})",
+                state.run_count() + 1
+            );
+            let trial = self.try_candidate(candidate, &label);
             let trial = trial.map_err(|error| failure = Err(error)).ok()?;
-            self.again.signalled().is_none().then_some(trial)
+            self.trial_runner
+                .signal_exit_code()
+                .is_none()
+                .then_some(trial)
         });
         failure.map(|()| is_complete)
     }
 
-    /// Runs the smallest plan once more; whether its journal is the same.
-    pub(super) fn repeats(&mut self, plan: &Plan) -> Result<bool, Failure> {
-        let candidate = self.out.candidate.clone();
-        self.again.run(plan, &candidate, "verifying", &mut |_| {})?;
-        let best = Recorded::open(&self.out.best)?;
-        let comparison = compared(&best, &RunDir::open(&candidate)?)?;
-        Ok(matches!(comparison, Comparison::Same { .. }))
+    /// Reruns the smallest plan, and returns whether it produces the same journal.
+    pub(super) fn verify_reproducible(&mut self, plan: &Plan) -> Result<bool, CliError> {
+        let candidate = self.dirs.candidate.clone();
+        self.trial_runner
+            .run(plan, &candidate, "verifying", &mut |_| {})?;
+        let best = RecordedRun::open(&self.dirs.best)?;
+        let comparison = compare_journals(&best, &RunDir::open(&candidate)?)?;
+        Ok(matches!(comparison, Comparison::Identical { .. }))
     }
 }
 
-/// Where runs are written: the best so far, and beside it the one that is tried.
-pub(super) struct Out {
+/// The run directories of the best run so far and of the current candidate.
+pub(super) struct OutputDirs {
     pub(super) best: PathBuf,
     candidate: PathBuf,
 }
 
-impl Out {
-    pub(super) fn new(best: PathBuf) -> Result<Self, Failure> {
-        // Whether the place can be had is found out before the work.
+impl OutputDirs {
+    /// Creates the directory `best`. Candidates use the same path with `~` appended.
+    pub(super) fn new(best: PathBuf) -> Result<Self, CliError> {
+        // Fail before the search starts if the directory cannot be created.
         RunDir::create_at(&best)?;
         let name = best.file_name().unwrap_or_default().to_string_lossy();
         let candidate = best.with_file_name(format!("{name}~"));
         Ok(Self { best, candidate })
     }
 
-    /// The candidate becomes the best.
-    fn keep_candidate(&self) -> io::Result<()> {
+    /// Replaces the best run with the candidate.
+    fn promote_candidate(&self) -> io::Result<()> {
         remove_tree(&self.best)?;
         fs::rename(&self.candidate, &self.best)
     }
 
-    /// Completes the best run: its verdict says where it is now, and how it became so small.
-    pub(super) fn publish(
+    /// Updates the paths in the verdict of the best run, and writes `shrink.json` next to it.
+    pub(super) fn finalize(
         &self,
-        how: impl FnOnce(&VerdictDocument) -> serde_json::Value,
-    ) -> Result<VerdictDocument, Failure> {
+        shrink_json: impl FnOnce(&VerdictDocument) -> serde_json::Value,
+    ) -> Result<VerdictDocument, CliError> {
         let directory = RunDir::open(&self.best)?;
         let mut verdict = directory.read_verdict()?;
         verdict.run_dir = self.best.to_string_lossy().into_owned();
         verdict.replay = replay_command(&self.best);
         directory.write_verdict(&verdict)?;
-        directory.write_shrink(&how(&verdict))?;
+        directory.write_shrink_log(&shrink_json(&verdict))?;
         Ok(verdict)
     }
 }
 
-impl Drop for Out {
+impl Drop for OutputDirs {
     fn drop(&mut self) {
-        // It may not be there.
+        // The candidate directory may not exist.
         let _ = remove_tree(&self.candidate);
         if !Path::new(&self.best)
-            .join(results::run_dir::VERDICT)
+            .join(results::run_dir::VERDICT_FILE)
             .exists()
         {
             let _ = fs::remove_dir(&self.best);
@@ -120,8 +135,8 @@ impl Drop for Out {
     }
 }
 
-impl From<RunDirError> for Failure {
+impl From<RunDirError> for CliError {
     fn from(error: RunDirError) -> Self {
-        Self::new(error.exit(), error.to_string())
+        Self::new(error.exit_code(), error.to_string())
     }
 }

@@ -1,36 +1,37 @@
-//! `splitbrain shrink`: the smallest run found that fails as a recorded one does.
+//! `splitbrain shrink`: searches for a smaller run that fails in the same way as a recorded run.
 
 mod bench;
 
 use std::path::{Path, PathBuf};
 
-use results::outcome::Outcome;
+use results::outcome::CommandOutcome;
 use results::{Exit, VerdictDocument};
 use serde_json::{Value, json};
 
-use super::Failure;
-use super::again::Again;
+use super::CliError;
+use super::again::TrialRunner;
 use super::args::{Format, ShrinkArgs};
 use super::limit_flags::LimitFlags;
-use super::output::{Output, counted};
+use super::output::{Output, pluralize};
 use crate::plan::{Plan, PlannedFault};
-use crate::replay::Recorded;
-use crate::run::Clock;
-use crate::shrink::{Row, Shrinker, Size, Target, Trial};
+use crate::replay::RecordedRun;
+use crate::run::ClockMode;
+use crate::shrink::{FailureSignature, PlanSize, Shrinker, StepSummary, TrialOutcome};
 use crate::supervisor::Program;
-use bench::{Bench, Out};
+use bench::{CandidateRunner, OutputDirs};
 
-pub(super) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, Failure> {
+/// Runs `splitbrain shrink`.
+pub(super) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, CliError> {
     shrink(args, output, Some(args.format))
 }
 
-/// Shrinks a run of a campaign, and prints nothing.
-pub(super) fn in_silence(
+/// Shrinks a campaign run with the default limits, without writing to stdout.
+pub(super) fn run_quietly(
     run: &Path,
     program: &Program,
     limits: &LimitFlags,
     output: &Output,
-) -> Result<Exit, Failure> {
+) -> Result<Exit, CliError> {
     let args = ShrinkArgs {
         run: Some(run.to_owned()),
         bin: Some(program.bin.clone()),
@@ -44,63 +45,71 @@ pub(super) fn in_silence(
     shrink(&args, output, None)
 }
 
-fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<Exit, Failure> {
+/// Shrinks a run, and prints the result in `format` if one is given.
+fn shrink(args: &ShrinkArgs, output: &Output, format: Option<Format>) -> Result<Exit, CliError> {
     let run = super::store::run_or_latest(args.run.as_deref(), "shrink", output)?;
-    let recorded = Recorded::open(&run)?;
-    let target = target_of(&recorded)?;
-    let given = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
-    let program = super::replay::program(&recorded, given, "shrink", &run)?;
-    output.say(&format!("Searching for a smaller run in which {target}."));
-    let mut bench = Bench {
-        again: Again::new(program, Clock::Auto, args.limits.budget(), output)?,
-        out: Out::new(out_of(args, &recorded))?,
+    let recorded = RecordedRun::open(&run)?;
+    let target = shrink_target(&recorded)?;
+    let program_override = args.bin.as_ref().map(|bin| Program::new(bin, &args.args));
+    let program = super::replay::resolve_program(&recorded, program_override, "shrink", &run)?;
+    output.info(&format!("Searching for a smaller run in which {target}."));
+    let mut runner = CandidateRunner {
+        trial_runner: TrialRunner::new(program, ClockMode::Auto, args.limits.budget(), output)?,
+        dirs: OutputDirs::new(output_dir(args, &recorded))?,
         target,
     };
-    let operations = match bench.attempt(&recorded.plan, "original run")? {
-        Trial::Fails(operations) => operations,
-        Trial::Passes => {
-            let stopped = bench.again.signalled();
-            return stopped.ok_or_else(|| not_repeated(&recorded, &bench.target));
+    let operations = match runner.try_candidate(&recorded.plan, "original run")? {
+        TrialOutcome::Reproduced(operations) => operations,
+        TrialOutcome::NotReproduced => {
+            let stopped = runner.trial_runner.signal_exit_code();
+            return stopped.ok_or_else(|| not_reproduced_error(&recorded, &runner.target));
         }
     };
     let mut shrinker = Shrinker::new(recorded.plan.clone(), operations);
-    let complete = bench.search(&mut shrinker, args)?;
-    let verdict = bench.out.publish(|verdict| document(&shrinker, verdict))?;
-    if let Some(signalled) = bench.again.signalled() {
+    let complete = runner.search(&mut shrinker, args)?;
+    let verdict = runner
+        .dirs
+        .finalize(|verdict| to_json(&shrinker, verdict))?;
+    if let Some(signalled) = runner.trial_runner.signal_exit_code() {
         let best = &verdict.run_dir;
-        output.say(&format!(
+        output.info(&format!(
             "Interrupted. The smallest run so far is in {best}"
         ));
         return Ok(signalled);
     }
-    let repeats = bench.repeats(shrinker.best())?;
-    // The run stands without its page.
-    let _ = crate::report::save_page(&Outcome::of_run(&verdict));
+    let is_reproducible = runner.verify_reproducible(shrinker.best())?;
+    // Best effort: the run is usable without its HTML report.
+    let _ = crate::report::save_html(&CommandOutcome::from_run(&verdict));
     match format {
         None => {}
-        Some(Format::Json) => output.print(&format!("{:#}\n", document(&shrinker, &verdict)))?,
-        Some(Format::Human) => output.print(&report(&shrinker, &verdict, complete, output))?,
+        Some(Format::Json) => output.print(&format!("{:#}\n", to_json(&shrinker, &verdict)))?,
+        Some(Format::Human) => {
+            output.print(&format_report(&shrinker, &verdict, complete, output))?
+        }
     }
-    if !repeats {
-        output.say(
+    if !is_reproducible {
+        output.info(
             "\nWarning: the shrunk run did not reproduce exactly, so it may fail intermittently.",
         );
     }
     Ok(Exit::Valid)
 }
 
-fn target_of(recorded: &Recorded) -> Result<Target, Failure> {
+/// Returns the failure that a shrunk run must reproduce.
+fn shrink_target(recorded: &RecordedRun) -> Result<FailureSignature, CliError> {
     let stopped = || "the run was stopped before it reached a verdict".to_owned();
     let verdict = recorded.verdict.as_ref().ok_or_else(stopped);
-    verdict.and_then(Target::of).map_err(|why| {
-        let run = recorded.directory.path().display();
-        Failure::new(Exit::BadData, format!("cannot shrink {run}: {why}."))
-    })
+    verdict
+        .and_then(FailureSignature::from_verdict)
+        .map_err(|reason| {
+            let run = recorded.directory.path().display();
+            CliError::new(Exit::BadData, format!("cannot shrink {run}: {reason}."))
+        })
 }
 
-fn not_repeated(recorded: &Recorded, target: &Target) -> Failure {
+fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> CliError {
     let run = recorded.directory.path().display();
-    let text = if recorded.was_in_real_time() {
+    let text = if recorded.is_real_time() {
         format!(
             "cannot shrink {run}: it was recorded in real time, and a rerun did not reproduce the \
              failure ({target}). Find a seed that fails in virtual time with `splitbrain test \
@@ -112,11 +121,11 @@ fn not_repeated(recorded: &Recorded, target: &Target) -> Failure {
              `splitbrain replay {run}` to see where it diverges and what has changed."
         )
     };
-    Failure::new(Exit::Unknown, text)
+    CliError::new(Exit::Unknown, text)
 }
 
-/// `RUN-shrunk`, unless something else was asked for.
-fn out_of(args: &ShrinkArgs, recorded: &Recorded) -> PathBuf {
+/// Returns the value of `--out`, or `RUN-shrunk` by default.
+fn output_dir(args: &ShrinkArgs, recorded: &RecordedRun) -> PathBuf {
     args.out.clone().unwrap_or_else(|| {
         let run = recorded.directory.path();
         let name = run.file_name().unwrap_or_default().to_string_lossy();
@@ -124,33 +133,35 @@ fn out_of(args: &ShrinkArgs, recorded: &Recorded) -> PathBuf {
     })
 }
 
-/// The table of what was tried, what it led to, and the smallest run itself.
-fn report(
+/// Formats the table of shrinking steps, the summary, the remaining faults and the report of the
+/// smallest run.
+fn format_report(
     shrinker: &Shrinker,
     verdict: &VerdictDocument,
     complete: bool,
     output: &Output,
 ) -> String {
-    let cells = |row: Row| vec![row.step.to_owned(), row.from, row.to, row.runs.to_string()];
-    let rows: Vec<Vec<String>> = shrinker.table().into_iter().map(cells).collect();
+    let cells =
+        |row: StepSummary| vec![row.step.to_owned(), row.from, row.to, row.runs.to_string()];
+    let rows: Vec<Vec<String>> = shrinker.step_summaries().into_iter().map(cells).collect();
     format!(
         "{}\n{}{}\n{}",
-        output.table(&["step", "from", "to", "runs"], &rows),
-        output.paragraph(&conclusion(shrinker, complete)),
-        faults_left(shrinker.best()),
-        output.report(verdict)
+        output.render_table(&["step", "from", "to", "runs"], &rows),
+        output.wrap(&format_summary(shrinker, complete)),
+        format_remaining_faults(shrinker.best()),
+        output.render_run_report(verdict)
     )
 }
 
-/// The faults of a plan, a line each; there are few.
-fn faults_left(plan: &Plan) -> String {
+/// Formats the faults of a plan, one per line. Returns an empty string if there are none.
+fn format_remaining_faults(plan: &Plan) -> String {
     let seconds = |ns: u64| format!("{:.3} s", ns as f64 / 1e9);
     let line = |f: &PlannedFault| {
         let (begin, end) = (seconds(f.begin_ns), seconds(f.end_ns));
-        let what = format!("{}: {}", f.fault, f.what);
+        let description = format!("{}: {}", f.fault, f.what);
         format!(
             "  {begin} to {end}  {}\n",
-            checker::run::display_text(&what)
+            checker::run::display_text(&description)
         )
     };
     let lines: String = plan.faults.iter().map(line).collect();
@@ -162,9 +173,9 @@ fn faults_left(plan: &Plan) -> String {
     }
 }
 
-fn conclusion(shrinker: &Shrinker, complete: bool) -> String {
+fn format_summary(shrinker: &Shrinker, complete: bool) -> String {
     let (from, to) = shrinker.sizes();
-    let runs = counted(shrinker.runs() as usize, "run");
+    let runs = pluralize(shrinker.run_count() as usize, "run");
     let end = if complete {
         "."
     } else {
@@ -176,22 +187,22 @@ fn conclusion(shrinker: &Shrinker, complete: bool) -> String {
     format!("Shrunk from ({from}) to ({to}) in {runs}{end}")
 }
 
-/// `shrink.json`.
-fn document(shrinker: &Shrinker, verdict: &VerdictDocument) -> Value {
-    let size = |s: Size| {
+/// Builds the contents of `shrink.json`.
+fn to_json(shrinker: &Shrinker, verdict: &VerdictDocument) -> Value {
+    let size = |s: PlanSize| {
         json!({
             "operations": s.operations, "faults": s.faults, "nodes": s.nodes,
             "time_limit_s": s.time_limit_s,
         })
     };
-    let row = |r: Row| json!({"what": r.step, "from": r.from, "to": r.to, "runs": r.runs});
+    let row = |r: StepSummary| json!({"what": r.step, "from": r.from, "to": r.to, "runs": r.runs});
     let (from, to) = shrinker.sizes();
     json!({
         "schema": "splitbrain/shrink/1",
         "from": size(from),
         "to": size(to),
-        "runs": shrinker.runs(),
-        "tried": shrinker.table().into_iter().map(row).collect::<Vec<_>>(),
+        "runs": shrinker.run_count(),
+        "tried": shrinker.step_summaries().into_iter().map(row).collect::<Vec<_>>(),
         "replay": verdict.replay,
         "run_dir": verdict.run_dir,
     })
@@ -205,24 +216,29 @@ mod tests {
     use workloads::random::Seed;
 
     #[test]
-    fn the_conclusion_says_what_was_gained_and_what_ended_it() {
+    fn summary_reports_reduction_and_limits() {
         let options = RunOptions {
             nemesis: vec![Fault::Kill],
             time_limit: 4.0,
             nemesis_interval: 4.0,
             ..RunOptions::default()
         };
-        let plan = Plan::draw(vec!["node".to_owned()], Seed(3), options).expect("a plan");
+        let plan =
+            Plan::generate(vec!["node".to_owned()], Seed(3), options).expect("valid options");
         let mut shrinker = Shrinker::new(plan, vec![(0, 0), (1, 0)]);
-        insta::assert_snapshot!(conclusion(&shrinker, true));
-        assert!(shrinker.shrink(|_, _| Some(Trial::Passes)));
-        let faults = faults_left(shrinker.best());
+        insta::assert_snapshot!(format_summary(&shrinker, true));
+        assert!(shrinker.shrink(|_, _| Some(TrialOutcome::NotReproduced)));
+        let faults = format_remaining_faults(shrinker.best());
         assert!(faults.contains("Remaining faults"), "{faults}");
-        assert_eq!(faults_left(&shrinker.best().with_faults(Vec::new())), "");
+        assert_eq!(
+            format_remaining_faults(&shrinker.best().with_faults(Vec::new())),
+            ""
+        );
         let mut shrinker = Shrinker::new(shrinker.best().clone(), vec![(0, 0), (1, 0)]);
-        let once =
-            |_: &Plan, so_far: &Shrinker| (so_far.runs() == 0).then(|| Trial::Fails(vec![(0, 0)]));
+        let once = |_: &Plan, state: &Shrinker| {
+            (state.run_count() == 0).then(|| TrialOutcome::Reproduced(vec![(0, 0)]))
+        };
         assert!(!shrinker.shrink(once));
-        insta::assert_snapshot!(conclusion(&shrinker, false));
+        insta::assert_snapshot!(format_summary(&shrinker, false));
     }
 }

@@ -1,7 +1,7 @@
 //! The clients of a workload: tasks that send requests over links, and the history of their
 //! operations.
 //!
-//! [`workloads::quorum_kv`] decides which operations there are and what an answer means.
+//! [`workloads::quorum_kv`] generates the operations and interprets the responses.
 
 #![expect(
     clippy::disallowed_methods,
@@ -19,74 +19,74 @@ use results::run_dir::{HistoryWriter, RunDirError};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
-use workloads::quorum_kv::{Client, Done, End, Op, Settings, events, judge};
+use workloads::quorum_kv::{Client, CompletedOp, KvOp, OpCompletion, Settings, check, to_events};
 use workloads::random::Seed;
-use workloads::run_checks::StatsFold;
-use workloads::{Answer, Event, OpRecorder};
+use workloads::run_checks::StatsCollector;
+use workloads::{Event, OpOutcome, OpRecorder};
 
 use super::journal::Journal;
 use crate::run;
-use exchange::exchange;
+use exchange::send_request;
 
-/// A link of a client.
+/// A link from a client to a program.
 #[derive(Debug, Clone)]
 pub(super) struct ClientLink {
-    /// Its number among all links.
+    /// The index of the link among all links of the cluster.
     pub(super) link: usize,
-    /// The port at which it accepts connections.
+    /// The port on which the link accepts connections.
     pub(super) port: u16,
-    /// The program at its other end.
+    /// The name of the destination program.
     pub(super) to: String,
 }
 
-/// All clients and their history.
+/// The client tasks of a workload, and the history that they record.
 pub(super) struct Clients {
     settings: Arc<Settings>,
     seed: Seed,
-    begun: Instant,
-    /// By client.
+    started_at: Instant,
+    /// The links of each client.
     links: Vec<Vec<ClientLink>>,
     recorder: OpRecorder,
-    /// By client: its pending operation, with the link and the number of the connection.
-    pending: Vec<Option<(Invocation, Connection)>>,
-    done: Vec<(Done, Connection)>,
+    /// The pending operation of each client, and the connection that it uses.
+    pending: Vec<Option<(Invocation, ConnectionId)>>,
+    completed: Vec<(CompletedOp, ConnectionId)>,
     writer: HistoryWriter,
-    trouble: Option<RunDirError>,
+    first_error: Option<RunDirError>,
     sender: mpsc::UnboundedSender<ClientEvent>,
     events: mpsc::UnboundedReceiver<ClientEvent>,
     tasks: JoinSet<()>,
-    under_way: usize,
+    active_count: usize,
 }
 
-/// The number of a link among all links, and of a connection on it.
-type Connection = (usize, u64);
+/// A link index, and the sequence number of a connection on that link.
+type ConnectionId = (usize, u64);
 
-/// A message from the task of a client, by the client's number.
+/// An event from a client task. `client` is the index of the client.
 #[derive(Debug)]
 pub(super) enum ClientEvent {
     Invoke {
         client: usize,
-        op: Op,
-        /// Which of its links, and which connection of that.
+        op: KvOp,
+        /// The index among this client's own links.
         link: usize,
         connection: u64,
         time: Duration,
     },
     Complete {
         client: usize,
-        end: End,
+        end: OpCompletion,
         time: Duration,
     },
-    /// It invokes no more operations.
+    /// The client will invoke no more operations.
     Done,
 }
 
 impl Clients {
-    /// Clients that have not begun, on these links.
+    /// Creates one client for each element of `links`, without starting them.
     pub(super) fn new(
         settings: &Settings,
         seed: Seed,
-        begun: Instant,
+        started_at: Instant,
         links: Vec<Vec<ClientLink>>,
         writer: HistoryWriter,
     ) -> Self {
@@ -94,34 +94,34 @@ impl Clients {
         Self {
             recorder: OpRecorder::new(links.len()),
             pending: vec![None; links.len()],
-            done: Vec::new(),
+            completed: Vec::new(),
             settings: Arc::new(settings.clone()),
             seed,
-            begun,
+            started_at,
             links,
             writer,
-            trouble: None,
+            first_error: None,
             sender,
             events,
             tasks: JoinSet::new(),
-            under_way: 0,
+            active_count: 0,
         }
     }
 
-    /// All of them begin.
+    /// Spawns a task for each client.
     pub(super) fn start(&mut self) {
         for (number, links) in self.links.iter().enumerate() {
             let worker = Worker {
-                number,
+                index: number,
                 client: Client::new(&self.settings, number, self.seed),
-                connections: vec![0; links.len()],
+                connection_counts: vec![0; links.len()],
                 links: links.clone(),
                 settings: Arc::clone(&self.settings),
-                begun: self.begun,
+                started_at: self.started_at,
                 sender: self.sender.clone(),
             };
             self.tasks.spawn(worker.run());
-            self.under_way += 1;
+            self.active_count += 1;
         }
     }
 
@@ -130,25 +130,25 @@ impl Clients {
         self.tasks.abort_all();
     }
 
-    /// How long they may take in all.
-    pub(super) fn patience(&self) -> Duration {
+    /// Returns the maximum time to wait for all clients to finish.
+    pub(super) fn timeout(&self) -> Duration {
         Duration::from_secs_f64(self.settings.time_limit_s)
             + Duration::from_millis(self.settings.timeout_ms)
             + Duration::from_secs(5)
     }
 
-    /// Whether all of them are done, if they began.
-    pub(super) fn are_done(&self) -> bool {
-        self.under_way == 0
+    /// Returns whether every client that was started has finished.
+    pub(super) fn is_finished(&self) -> bool {
+        self.active_count == 0
     }
 
-    /// The next thing that one of them tells.
-    pub(super) async fn listen(&mut self) -> Option<ClientEvent> {
+    /// Waits for the next event from any client.
+    pub(super) async fn recv(&mut self) -> Option<ClientEvent> {
         self.events.recv().await
     }
 
-    /// Records an event of a client.
-    pub(super) fn take(&mut self, event: ClientEvent) {
+    /// Records a client event in the history.
+    pub(super) fn on_event(&mut self, event: ClientEvent) {
         match event {
             ClientEvent::Invoke {
                 client,
@@ -161,9 +161,9 @@ impl Clients {
                 let (index, process) = self.recorder.invoke(client);
                 let invocation = Invocation {
                     index,
-                    time_ns: nanos(time),
+                    time_ns: to_nanos(time),
                     process,
-                    f: op.f().to_owned(),
+                    f: op.function_name().to_owned(),
                     key: Some(op.key.into()),
                     value: op.value.into(),
                     node: link.to.clone(),
@@ -175,132 +175,138 @@ impl Clients {
                 self.pending[client] = Some((invocation, connection));
             }
             ClientEvent::Complete { client, end, time } => self.complete(client, end, time),
-            ClientEvent::Done => self.under_way = self.under_way.saturating_sub(1),
+            ClientEvent::Done => self.active_count = self.active_count.saturating_sub(1),
         }
     }
 
-    fn complete(&mut self, client: usize, end: End, time: Duration) {
+    fn complete(&mut self, client: usize, end: OpCompletion, time: Duration) {
         let Some((invocation, connection)) = self.pending[client].take() else {
             return;
         };
-        let End { answer, version } = end;
+        let OpCompletion {
+            outcome: answer,
+            version,
+        } = end;
         let recorder = &mut self.recorder;
-        let op = recorder.complete(client, invocation, answer, None, nanos(time));
+        let op = recorder.complete(client, invocation, answer, None, to_nanos(time));
         self.write(&HistoryLine::from(&op));
-        self.done.push((Done { op, version }, connection));
+        self.completed
+            .push((CompletedOp { op, version }, connection));
     }
 
     fn write(&mut self, line: &HistoryLine) {
-        if self.trouble.is_none() {
-            self.trouble = self.writer.write(line).err();
+        if self.first_error.is_none() {
+            self.first_error = self.writer.write(line).err();
         }
     }
 
-    /// Ends them all; pending operations are indeterminate. Returns the judgement, the statistics,
-    /// and the first error of writing.
+    /// Stops all clients and checks the history. Pending operations become indeterminate.
+    ///
+    /// Returns the check results, the statistics, and the first error from writing the history.
     pub(super) fn finish(
         mut self,
         journal: &Journal,
     ) -> (Vec<CheckResult>, Stats, Option<RunDirError>) {
         self.stop();
         while let Ok(event) = self.events.try_recv() {
-            self.take(event);
+            self.on_event(event);
         }
         for client in 0..self.pending.len() {
-            let interrupted = Answer::Info(OpError {
+            let interrupted = OpOutcome::Info(OpError {
                 code: None,
                 name: "interrupted".to_owned(),
                 text: "the run was over".to_owned(),
             });
-            self.complete(client, interrupted.into(), self.begun.elapsed());
+            self.complete(client, interrupted.into(), self.started_at.elapsed());
         }
-        self.done
+        self.completed
             .sort_unstable_by_key(|(done, _)| done.op.invocation.index);
-        let with_messages = |(mut done, (link, connection)): (Done, Connection)| {
-            let [request, reply] = journal.messages_of(link, connection);
+        let with_messages = |(mut done, (link, connection)): (CompletedOp, ConnectionId)| {
+            let [request, reply] = journal.message_ids(link, connection);
             done.op.invocation.message = request;
             done.op.completion.message = reply;
             done
         };
-        let done: Vec<Done> = self.done.into_iter().map(with_messages).collect();
-        let events = events(&done);
-        let mut stats = StatsFold::default();
+        let done: Vec<CompletedOp> = self.completed.into_iter().map(with_messages).collect();
+        let events = to_events(&done);
+        let mut stats = StatsCollector::default();
         events.iter().for_each(|event| stats.on_event(event));
-        let trouble = match self.trouble {
-            Some(trouble) => Some(trouble),
-            None => rewrite(self.writer, &events).err(),
+        let first_error = match self.first_error {
+            Some(error) => Some(error),
+            None => rewrite_history(self.writer, &events).err(),
         };
-        let stats = run::stats(stats.finish(), 0.0, None);
-        (judge(&self.settings, &done), stats, trouble)
+        let stats = run::build_stats(stats.finish(), 0.0, None);
+        (check(&self.settings, &done), stats, first_error)
     }
 }
 
-/// Writes the history once more, now that the messages of operations are known.
-fn rewrite(writer: HistoryWriter, events: &[Event]) -> Result<(), RunDirError> {
-    let mut writer = writer.anew()?;
+/// Rewrites the history, now that the message IDs of its operations are known.
+fn rewrite_history(writer: HistoryWriter, events: &[Event]) -> Result<(), RunDirError> {
+    let mut writer = writer.reset()?;
     for event in events {
         run::write_operation(&mut writer, event)?;
     }
     writer.flush()
 }
 
-fn nanos(time: Duration) -> u64 {
+fn to_nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// One client while it works.
+/// The state of one client task.
 struct Worker {
-    number: usize,
+    index: usize,
     client: Client,
     links: Vec<ClientLink>,
-    /// By link: how many connections it has opened.
-    connections: Vec<u64>,
+    /// The number of connections opened on each link.
+    connection_counts: Vec<u64>,
     settings: Arc<Settings>,
-    begun: Instant,
+    started_at: Instant,
     sender: mpsc::UnboundedSender<ClientEvent>,
 }
 
 impl Worker {
-    /// Invokes one operation after the other until the time is over. After a late answer it does
-    /// not catch up.
+    /// Invokes operations sequentially until the time limit. A slow response delays later
+    /// operations instead of causing a burst.
     async fn run(mut self) {
         let mut due = Instant::now();
         let end = due + Duration::from_secs_f64(self.settings.time_limit_s);
         loop {
-            let turn = self.client.turn();
-            due += Duration::from_secs_f64(turn.pause_s);
+            let turn = self.client.next_op();
+            due += Duration::from_secs_f64(turn.delay_s);
             if due >= end {
                 break;
             }
             sleep_until(due).await;
-            self.ask(turn.op, turn.to).await;
+            self.invoke(turn.op, turn.replica).await;
             due = due.max(Instant::now());
         }
         self.send(ClientEvent::Done);
     }
 
-    async fn ask(&mut self, op: Op, link: usize) {
-        let request = self.settings.mapping.request(&op);
-        let connection = self.connections[link];
-        self.connections[link] += 1;
-        let client = self.number;
+    async fn invoke(&mut self, op: KvOp, link: usize) {
+        let request = self.settings.mapping.build_request(&op);
+        let connection = self.connection_counts[link];
+        self.connection_counts[link] += 1;
+        let client = self.index;
         self.send(ClientEvent::Invoke {
             client,
             op: op.clone(),
             link,
             connection,
-            time: self.begun.elapsed(),
+            time: self.started_at.elapsed(),
         });
-        let heard = exchange(self.links[link].port, &request, self.settings.timeout_ms).await;
+        let response =
+            send_request(self.links[link].port, &request, self.settings.timeout_ms).await;
         self.send(ClientEvent::Complete {
             client,
-            end: self.settings.mapping.end(&op, &heard),
-            time: self.begun.elapsed(),
+            end: self.settings.mapping.classify_response(&op, &response),
+            time: self.started_at.elapsed(),
         });
     }
 
     fn send(&self, event: ClientEvent) {
-        // At the end of a run the receiver is gone.
+        // The receiver is dropped at the end of the run.
         let _ = self.sender.send(event);
     }
 }

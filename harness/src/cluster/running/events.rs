@@ -1,4 +1,4 @@
-//! Waiting: everything goes on meanwhile, and is heard.
+//! The event loop, which handles process, link and client events while a phase waits.
 
 #![expect(
     clippy::disallowed_methods,
@@ -10,78 +10,83 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use super::state::Cluster;
-use crate::cluster::build::last_lines;
+use crate::cluster::build::format_output_tail;
 use crate::cluster::clients::{ClientEvent, Clients};
 use crate::cluster::members::ProcessEvent;
-use crate::cluster::sentences::ended;
+use crate::cluster::sentences::describe_exit;
 use crate::links::LinkEvent;
-use crate::stop::{Cause, Stops};
+use crate::stop::{Cancellation, StopReason};
 use crate::supervisor::NodeEventKind;
 
 impl Cluster<'_> {
-    /// Lets everything go on until something holds; whether it did before the deadline.
-    pub(super) async fn until(
+    /// Handles events and applies faults until `condition` holds. Returns `false` if the deadline
+    /// passes or the run is stopped first.
+    pub(super) async fn run_until(
         &mut self,
         deadline: Instant,
-        stop: &mut Stops,
-        holds: impl Fn(&Self) -> bool,
+        cancellation: &mut Cancellation,
+        condition: impl Fn(&Self) -> bool,
     ) -> bool {
-        while self.cause.is_none() {
-            if holds(self) {
+        while self.stop_reason.is_none() {
+            if condition(self) {
                 return true;
             }
             let due = self
                 .schedule
-                .due()
+                .next_deadline()
                 .zip(self.ready_at)
                 .map(|(due, ready)| ready + due);
             let wake = due.map_or(deadline, |due| due.min(deadline));
             tokio::select! {
                 Some(event) = self.process_events.recv() => self.on_process_event(event),
-                Some(event) = self.passed.recv() => self.on_link_event(&event),
-                Some(event) = client_event(&mut self.clients) => self.on_client_event(event),
-                cause = stop.next() => self.cause = Some(cause),
+                Some(event) = self.link_events.recv() => self.on_link_event(&event),
+                Some(event) = next_client_event(&mut self.clients) => self.on_client_event(event),
+                reason = cancellation.cancelled() => self.stop_reason = Some(reason),
                 () = sleep_until(wake) => {}
             }
-            self.faults();
+            self.apply_due_faults();
             if Instant::now() >= deadline {
-                return holds(self);
+                return condition(self);
             }
         }
         false
     }
 
-    /// Lets everything go on until the run is interrupted.
-    pub(super) async fn interruption(&mut self, stop: &mut Stops) {
-        const LONG: Duration = Duration::from_secs(3600);
-        while self.cause.is_none() {
-            self.until(Instant::now() + LONG, stop, |_| false).await;
+    /// Handles events and applies faults until the run is stopped.
+    pub(super) async fn run_until_stopped(&mut self, cancellation: &mut Cancellation) {
+        const MAX_WAIT: Duration = Duration::from_secs(3600);
+        while self.stop_reason.is_none() {
+            self.run_until(Instant::now() + MAX_WAIT, cancellation, |_| false)
+                .await;
         }
     }
 
     fn on_process_event(&mut self, event: ProcessEvent) {
         match event {
-            ProcessEvent::Accepts(number) => self.members[number].accepts(),
-            ProcessEvent::Node(number, event) => {
+            ProcessEvent::Ready(index) => self.members[index].mark_ready(),
+            ProcessEvent::Node(index, event) => {
                 if let NodeEventKind::StartFailed(error) = &event.kind {
-                    self.cause = self.cause.take().or_else(|| Cause::of_start(error));
+                    self.stop_reason = self
+                        .stop_reason
+                        .take()
+                        .or_else(|| StopReason::from_start_error(error));
                 }
-                let Some(status) = self.members[number].hear(event) else {
+                let Some(status) = self.members[index].on_event(event) else {
                     return;
                 };
-                let member = &self.members[number];
-                if let Some(cause) = Cause::of_exit(&member.process.name, status) {
-                    self.cause = Some(cause);
+                let member = &self.members[index];
+                if let Some(reason) = StopReason::from_exit_status(&member.process.name, status) {
+                    self.stop_reason = Some(reason);
                     return;
                 }
                 if member.process.is_background && self.ready_at.is_some() {
                     let name = member.process.name.clone();
-                    let what = format!(
+                    let message = format!(
                         "{name} {} while it was needed.{}",
-                        ended(status),
-                        last_lines(&member.last_output())
+                        describe_exit(status),
+                        format_output_tail(&member.output_tail())
                     );
-                    self.crash("exited-early", &name, what);
+                    self.record_crash("exited-early", &name, message);
                 }
             }
         }
@@ -89,29 +94,30 @@ impl Cluster<'_> {
 
     fn on_client_event(&mut self, event: ClientEvent) {
         if let Some(clients) = &mut self.clients {
-            clients.take(event);
+            clients.on_event(event);
         }
     }
 
+    /// Records a link event, and starts the faults that were waiting for it.
     pub(super) fn on_link_event(&mut self, event: &LinkEvent) {
         let acknowledged = self.traffic.on_event(self.scenario, event);
-        let Some((from, to)) = self.journal.take(event) else {
+        let Some((from, to)) = self.journal.on_link_event(event) else {
             return;
         };
-        let now = self.since_ready();
+        let now = self.elapsed_since_ready();
         for action in self
             .schedule
-            .responded((&from, &to), acknowledged.as_deref(), now)
+            .on_response((&from, &to), acknowledged.as_deref(), now)
         {
-            self.apply(action);
+            self.apply_fault_action(action);
         }
     }
 }
 
-/// The next event of a client; pending for ever where there are none.
-async fn client_event(clients: &mut Option<Clients>) -> Option<ClientEvent> {
+/// Waits for the next client event. Never completes if there are no clients.
+async fn next_client_event(clients: &mut Option<Clients>) -> Option<ClientEvent> {
     match clients {
-        Some(clients) => clients.listen().await,
+        Some(clients) => clients.recv().await,
         None => std::future::pending().await,
     }
 }

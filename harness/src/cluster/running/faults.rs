@@ -1,52 +1,54 @@
-//! Faults: from the schedule to links and processes.
+//! Applies scheduled faults to links and processes.
 
 use workloads::scenario::{Scenario, ScenarioFault, Signal};
 
 use super::state::Cluster;
 use crate::cluster::members::Member;
-use crate::cluster::schedule::Action;
-use crate::cluster::sentences::fault_in_words;
-use crate::links::Condition;
+use crate::cluster::schedule::FaultAction;
+use crate::cluster::sentences::describe_fault;
+use crate::links::LinkState;
 
 impl Cluster<'_> {
-    pub(super) fn faults(&mut self) {
+    /// Starts and ends the faults that are due. Does nothing until the background processes are
+    /// ready.
+    pub(super) fn apply_due_faults(&mut self) {
         if self.ready_at.is_some() {
-            for action in self.schedule.take(self.since_ready()) {
-                self.apply(action);
+            for action in self.schedule.take_due(self.elapsed_since_ready()) {
+                self.apply_fault_action(action);
             }
         }
     }
 
-    pub(super) fn apply(&mut self, action: Action) {
-        let (number, begins) = match action {
-            Action::Begin(number) => (number, true),
-            Action::End(number) => (number, false),
+    /// Starts or ends one fault, and records that in the journal.
+    pub(super) fn apply_fault_action(&mut self, action: FaultAction) {
+        let (index, is_start) = match action {
+            FaultAction::Start(number) => (number, true),
+            FaultAction::End(number) => (number, false),
         };
-        let fault = &self.scenario.disturbances[number].fault;
+        let fault = &self.scenario.faults[index].fault;
         self.journal
-            .fault(self.begun.elapsed(), &fault_in_words(fault), begins);
-        let (concerned, signal) = match fault {
+            .record_fault(self.started_at.elapsed(), &describe_fault(fault), is_start);
+        let (target, signal) = match fault {
             ScenarioFault::Link { .. } => {
-                for (link, ends) in self.links.iter().zip(self.scenario.links()) {
-                    link.change(|condition| {
-                        change(self.scenario, number, ends, begins, condition);
+                for (link, endpoints) in self.links.iter().zip(self.scenario.links()) {
+                    link.update(|condition| {
+                        apply_link_fault(self.scenario, index, endpoints, is_start, condition);
                     });
                 }
                 return;
             }
             ScenarioFault::Signal { process, signal } => (process, signal),
         };
-        let is_concerned = |member: &&mut Member<'_>| member.process.name == *concerned;
-        let Some(member) = self.members.iter_mut().find(is_concerned) else {
+        let is_target = |member: &&mut Member<'_>| member.process.name == *target;
+        let Some(member) = self.members.iter_mut().find(is_target) else {
             return;
         };
-        match (signal, begins) {
+        match (signal, is_start) {
             (Signal::Kill, true) => {
                 member.kill();
                 let links = self.links.iter().zip(self.scenario.links());
-                let own =
-                    links.filter(|(_, (from, to))| [*from, *to].contains(&concerned.as_str()));
-                own.for_each(|(link, _)| link.change(Condition::die));
+                let own = links.filter(|(_, (from, to))| [*from, *to].contains(&target.as_str()));
+                own.for_each(|(link, _)| link.update(LinkState::record_kill));
             }
             (Signal::Kill, false) => member.start(),
             (Signal::Pause, true) => member.pause(),
@@ -55,21 +57,22 @@ impl Cluster<'_> {
     }
 }
 
-/// Begins or ends a fault in the condition of a link, if it is about that link.
-pub(super) fn change(
+/// Starts or ends the fault at `index` in the condition of a link. Does nothing if the fault does
+/// not target these endpoints.
+pub(super) fn apply_link_fault(
     scenario: &Scenario,
-    number: usize,
-    ends: (&str, &str),
-    begins: bool,
-    condition: &mut Condition,
+    index: usize,
+    endpoints: (&str, &str),
+    is_start: bool,
+    condition: &mut LinkState,
 ) {
-    if let ScenarioFault::Link { from, to, flaw } = &scenario.disturbances[number].fault
-        && (from.as_str(), to.as_str()) == ends
+    if let ScenarioFault::Link { from, to, flaw } = &scenario.faults[index].fault
+        && (from.as_str(), to.as_str()) == endpoints
     {
-        if begins {
-            condition.begin(number, *flaw);
+        if is_start {
+            condition.add_fault(index, *flaw);
         } else {
-            condition.end(number);
+            condition.remove_fault(index);
         }
     }
 }

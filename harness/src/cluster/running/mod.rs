@@ -1,13 +1,13 @@
-//! A cluster while it runs.
+//! The event loop and the phases of a cluster run.
 //!
-//! - `state`: what runs, and what is known of it so far.
-//! - `set_up`: ports, links and members, before anything runs.
-//! - `faults`: faults, from the schedule to links and processes.
-//! - `events`: everything goes on until something holds.
-//! - `phases`: from the first build to the last check.
-//! - `tear_down`: the end of everything.
+//! - `state`: the `Cluster` type, which holds all state of the run.
+//! - `faults`: applies scheduled faults to links and processes.
+//! - `setup`: creates ports, links and members.
+//! - `events`: the event loop.
+//! - `phases`: build, startup, workload and checks.
+//! - `teardown`: shuts down and collects the results.
 //!
-//! Each uses only those above it.
+//! Each module depends only on those listed before it.
 
 mod events;
 mod faults;

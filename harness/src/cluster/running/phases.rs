@@ -1,4 +1,4 @@
-//! From the first build to the last check.
+//! The phases of a cluster run: build, startup, workload and checks.
 
 #![expect(
     clippy::disallowed_methods,
@@ -9,74 +9,78 @@ use std::path::Path;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use workloads::scenario::{Check, Traffic};
+use workloads::scenario::{Check, TrafficCondition};
 
 use super::state::Cluster;
-use crate::cluster::LENGTH_S;
-use crate::cluster::build::{BuildError, build, last_lines};
-use crate::cluster::checks::{self, Seen};
+use crate::cluster::NOMINAL_DURATION_S;
+use crate::cluster::build::{BuildError, build, format_output_tail};
+use crate::cluster::checks::{self, MemberSnapshot};
 use crate::cluster::clients::Clients;
-use crate::cluster::members::{Member, State};
-use crate::cluster::sentences::{fault_in_words, not_ready};
-use crate::stop::Stops;
+use crate::cluster::members::{Member, MemberState};
+use crate::cluster::sentences::{describe_fault, describe_not_ready};
+use crate::stop::Cancellation;
 
-/// How long between two looks at what checks demand.
-const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval between evaluations of the checks while one of them may still pass.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Cluster<'_> {
-    /// Everything from the first build to the last check.
-    pub(in crate::cluster) async fn run(&mut self, stop: &mut Stops) {
-        if self.build_all(stop).await {
-            self.start_background(stop).await;
+    /// Runs all phases, from the first build to the last check.
+    pub(in crate::cluster) async fn run(&mut self, cancellation: &mut Cancellation) {
+        if self.build_all(cancellation).await {
+            self.start_background(cancellation).await;
         }
-        if self.not_started.is_empty() && self.cause.is_none() {
+        if self.start_failures.is_empty() && self.stop_reason.is_none() {
             if let Some(clients) = &mut self.clients {
                 clients.start();
             }
-            self.foreground(stop).await;
-            self.workload(stop).await;
-            self.faults_alone(stop).await;
+            self.run_foreground(cancellation).await;
+            self.wait_for_clients(cancellation).await;
+            self.wait_for_faults(cancellation).await;
         }
-        if self.cause.is_none() {
-            self.check(stop).await;
+        if self.stop_reason.is_none() {
+            self.run_checks(cancellation).await;
         }
     }
 
-    /// Builds all programs; whether they can be started.
-    async fn build_all(&mut self, stop: &mut Stops) -> bool {
-        for fault in self.schedule.always().collect::<Vec<_>>() {
-            let what = fault_in_words(&self.scenario.disturbances[fault].fault);
-            self.journal.fault(Duration::ZERO, &what, true);
+    /// Builds all programs, and returns whether every build succeeded.
+    async fn build_all(&mut self, cancellation: &mut Cancellation) -> bool {
+        for fault in self.schedule.initial_faults().collect::<Vec<_>>() {
+            let description = describe_fault(&self.scenario.faults[fault].fault);
+            self.journal
+                .record_fault(Duration::ZERO, &description, true);
         }
         for process in &self.scenario.processes {
             let directory = self.programs.join(&process.dir);
-            let limit = stop.budget.cpu_limit(LENGTH_S);
+            let limit = cancellation.limits.cpu_limit(NOMINAL_DURATION_S);
             if !directory.is_dir() {
-                let what = format!(
+                let message = format!(
                     "There is no directory `{}` for {}: it is looked for below --dir.",
                     process.dir, process.name
                 );
-                self.no_start("no-program", &process.name, what);
+                self.record_start_failure("no-program", &process.name, message);
                 continue;
             }
             let built = tokio::select! {
                 built = build(process, &self.programs, &self.logs, limit) => built,
-                cause = stop.next() => Err(BuildError::Stopped(cause)),
+                reason = cancellation.cancelled() => Err(BuildError::Stopped(reason)),
             };
             match built {
                 Ok(()) => {}
-                Err(BuildError::Failed(what)) => self.no_start("build-failed", &process.name, what),
-                Err(BuildError::Stopped(cause)) => {
-                    self.cause = Some(cause);
+                Err(BuildError::Failed(message)) => {
+                    self.record_start_failure("build-failed", &process.name, message)
+                }
+                Err(BuildError::Stopped(reason)) => {
+                    self.stop_reason = Some(reason);
                     return false;
                 }
             }
         }
-        self.not_started.is_empty()
+        self.start_failures.is_empty()
     }
 
-    /// Starts what runs in the background and waits until all of it is ready, or one is not.
-    async fn start_background(&mut self, stop: &mut Stops) {
+    /// Starts the background processes, and waits until all are ready, one terminates, or the
+    /// readiness timeout expires.
+    async fn start_background(&mut self, cancellation: &mut Cancellation) {
         let started = Instant::now();
         let background = |member: &&mut Member<'_>| member.process.is_background;
         self.members
@@ -85,127 +89,150 @@ impl Cluster<'_> {
             .for_each(Member::start);
         let is_up = |member: &Member<'_>| {
             !member.process.is_background
-                || member.state == State::Ready
-                || (member.ports.is_empty() && member.state == State::Runs)
+                || member.state == MemberState::Ready
+                || (member.ports.is_empty() && member.state == MemberState::Running)
         };
-        let waits = self
+        let awaited = self
             .members
             .iter()
             .filter(|member| member.process.is_background);
-        let ready_s = waits
+        let ready_s = awaited
             .map(|member| member.process.ready_s)
             .fold(0.0, f64::max);
         let deadline = started + Duration::from_secs_f64(ready_s);
         let settled = |cluster: &Self| {
-            let one_is_over = cluster.members.iter().any(|member| member.state.is_over());
-            one_is_over || cluster.members.iter().all(is_up)
+            let any_terminated = cluster
+                .members
+                .iter()
+                .any(|member| member.state.is_terminated());
+            any_terminated || cluster.members.iter().all(is_up)
         };
-        self.until(deadline, stop, settled).await;
+        self.run_until(deadline, cancellation, settled).await;
         let late: Vec<usize> = (0..self.members.len())
-            .filter(|number| !is_up(&self.members[*number]))
+            .filter(|index| !is_up(&self.members[*index]))
             .collect();
-        // What ended by itself explains why others wait for it.
-        let is_over = |number: &&usize| self.members[**number].state.is_over();
-        let at_fault: Vec<usize> = late.iter().filter(is_over).copied().collect();
-        for number in if at_fault.is_empty() { late } else { at_fault } {
-            if self.cause.is_some() {
+        // If a process has exited, report only that one: the others may be waiting for it.
+        let is_terminated = |index: &&usize| self.members[**index].state.is_terminated();
+        let terminated: Vec<usize> = late.iter().filter(is_terminated).copied().collect();
+        for index in if terminated.is_empty() {
+            late
+        } else {
+            terminated
+        } {
+            if self.stop_reason.is_some() {
                 return;
             }
-            let (kind, what) = not_ready(&self.members[number]);
-            let name = self.members[number].process.name.clone();
-            self.no_start(kind, &name, what);
+            let (kind, message) = describe_not_ready(&self.members[index]);
+            let name = self.members[index].process.name.clone();
+            self.record_start_failure(kind, &name, message);
         }
         self.ready_at = Some(Instant::now());
-        self.schedule.ready();
+        self.schedule.start();
     }
 
-    /// Runs what is not in the background, one after the other.
-    async fn foreground(&mut self, stop: &mut Stops) {
-        for number in 0..self.members.len() {
-            if self.members[number].process.is_background || self.cause.is_some() {
+    /// Runs the foreground processes one after another.
+    async fn run_foreground(&mut self, cancellation: &mut Cancellation) {
+        for index in 0..self.members.len() {
+            if self.members[index].process.is_background || self.stop_reason.is_some() {
                 continue;
             }
-            let timeout_s = self.members[number].process.timeout_s;
-            self.members[number].start();
+            let timeout_s = self.members[index].process.timeout_s;
+            self.members[index].start();
             let deadline = Instant::now() + Duration::from_secs_f64(timeout_s);
-            let is_over = |cluster: &Self| cluster.members[number].state.is_over();
-            let may_time_out = self.members[number].process.may_time_out;
-            if !self.until(deadline, stop, is_over).await && self.cause.is_none() && !may_time_out {
-                let member = &self.members[number];
+            let is_terminated = |cluster: &Self| cluster.members[index].state.is_terminated();
+            let may_time_out = self.members[index].process.may_time_out;
+            if !self.run_until(deadline, cancellation, is_terminated).await
+                && self.stop_reason.is_none()
+                && !may_time_out
+            {
+                let member = &self.members[index];
                 let name = member.process.name.clone();
-                let what = format!(
+                let message = format!(
                     "{name} did not end within {timeout_s} s.{}",
-                    last_lines(&member.last_output())
+                    format_output_tail(&member.output_tail())
                 );
-                self.crash("timed-out", &name, what);
+                self.record_crash("timed-out", &name, message);
             }
-            self.members[number].kill();
+            self.members[index].kill();
         }
     }
 
-    /// Where nothing runs in the foreground, and no clients do, the faults say how long it lasts.
-    async fn faults_alone(&mut self, stop: &mut Stops) {
-        let is_alone = !self.scenario.has_foreground() && self.clients.is_none();
-        if let (true, Some(ready)) = (is_alone, self.ready_at) {
-            let over = ready + self.schedule.over().unwrap_or_default();
-            self.until(over, stop, |cluster| cluster.schedule.over().is_none())
-                .await;
+    /// Waits for the fault schedule to finish, if the scenario has neither foreground processes nor
+    /// clients.
+    async fn wait_for_faults(&mut self, cancellation: &mut Cancellation) {
+        let has_only_faults = !self.scenario.has_foreground() && self.clients.is_none();
+        if let (true, Some(ready)) = (has_only_faults, self.ready_at) {
+            let deadline = ready + self.schedule.last_deadline().unwrap_or_default();
+            self.run_until(deadline, cancellation, |cluster| {
+                cluster.schedule.last_deadline().is_none()
+            })
+            .await;
         }
     }
 
-    /// Waits for the clients of the workload.
-    async fn workload(&mut self, stop: &mut Stops) {
-        let Some(patience) = self.clients.as_ref().map(Clients::patience) else {
+    /// Waits for the clients of the workload to finish.
+    async fn wait_for_clients(&mut self, cancellation: &mut Cancellation) {
+        let Some(timeout) = self.clients.as_ref().map(Clients::timeout) else {
             return;
         };
-        let are_done = |cluster: &Self| cluster.clients.as_ref().is_none_or(Clients::are_done);
-        self.until(Instant::now() + patience, stop, are_done).await;
+        let is_finished =
+            |cluster: &Self| cluster.clients.as_ref().is_none_or(Clients::is_finished);
+        self.run_until(Instant::now() + timeout, cancellation, is_finished)
+            .await;
     }
 
-    /// Looks at what the checks demand until all of it holds or its time is over.
-    async fn check(&mut self, stop: &mut Stops) {
-        let begun = Instant::now();
-        let is_running = self.not_started.is_empty();
+    /// Evaluates the checks repeatedly, until each one passes or its time limit has expired.
+    async fn run_checks(&mut self, cancellation: &mut Cancellation) {
+        let started_at = Instant::now();
+        let is_running = self.start_failures.is_empty();
         loop {
-            for _ in 0..self.passed.len() {
-                if let Ok(event) = self.passed.try_recv() {
+            for _ in 0..self.link_events.len() {
+                if let Ok(event) = self.link_events.try_recv() {
                     self.on_link_event(&event);
                 }
             }
-            let traffic = self.traffic.met(self.scenario, &self.links);
+            let traffic = self.traffic.met_conditions(self.scenario, &self.links);
             let programs = self.programs.clone();
-            let seen: Vec<Seen<'_>> = self.members.iter().map(Seen::of).collect();
-            let looking = check_all(&self.scenario.checks, &programs, &seen, &traffic, begun);
-            // Faults begin and end while a program thinks about its answer.
-            let (held, is_open) = tokio::select! {
-                looked = looking => looked,
-                () = self.interruption(stop) => return,
+            let snapshots: Vec<MemberSnapshot<'_>> =
+                self.members.iter().map(MemberSnapshot::new).collect();
+            let evaluation = evaluate_all(
+                &self.scenario.checks,
+                &programs,
+                &snapshots,
+                &traffic,
+                started_at,
+            );
+            // Keep the event loop running, so that faults start and end while a probe waits.
+            let (outcomes, should_retry) = tokio::select! {
+                evaluated = evaluation => evaluated,
+                () = self.run_until_stopped(cancellation) => return,
             };
-            self.held = held;
-            if !is_open || !is_running || self.cause.is_some() {
+            self.check_outcomes = outcomes;
+            if !should_retry || !is_running || self.stop_reason.is_some() {
                 return;
             }
-            self.until(Instant::now() + LOOK_INTERVAL, stop, |_| false)
+            self.run_until(Instant::now() + CHECK_INTERVAL, cancellation, |_| false)
                 .await;
         }
     }
 }
 
-/// Looks at every check once: what was found, and whether something may still become true.
-async fn check_all(
+/// Evaluates every check once. Returns the outcomes, and whether a failing check still has time to
+/// pass.
+async fn evaluate_all(
     checks: &[Check],
     programs: &Path,
-    seen: &[Seen<'_>],
-    traffic: &[&Traffic],
-    begun: Instant,
+    members: &[MemberSnapshot<'_>],
+    traffic: &[&TrafficCondition],
+    started_at: Instant,
 ) -> (Vec<Result<(), (&'static str, String)>>, bool) {
-    let mut held = Vec::new();
-    let mut is_open = false;
+    let mut outcomes = Vec::new();
+    let mut should_retry = false;
     for check in checks {
-        let holds = checks::evaluate(check, programs, seen, traffic).await;
+        let outcome = checks::evaluate(check, programs, members, traffic).await;
         let within = Duration::from_secs_f64(check.within_s);
-        is_open |= holds.is_err() && begun.elapsed() < within;
-        held.push(holds);
+        should_retry |= outcome.is_err() && started_at.elapsed() < within;
+        outcomes.push(outcome);
     }
-    (held, is_open)
+    (outcomes, should_retry)
 }

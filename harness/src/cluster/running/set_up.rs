@@ -1,145 +1,150 @@
-//! Before anything runs: ports, links and members.
+//! Creates the ports, links and members of a cluster.
 
 use std::path::Path;
 use std::time::Duration;
 
 use results::RunDir;
-use results::run_dir::NODES;
+use results::run_dir::NODES_DIR;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use workloads::quorum_kv::ClientSetup;
-use workloads::scenario::{Peer, Process, Scenario};
+use workloads::scenario::{PeerAddress, Process, Scenario};
 
-use super::faults::change;
+use super::faults::apply_link_fault;
 use super::state::Cluster;
 use crate::cluster::clients::{ClientLink, Clients};
 use crate::cluster::journal::Journal;
-use crate::cluster::members::{Member, Place};
-use crate::cluster::ports::Ports;
+use crate::cluster::members::{Member, MemberConfig};
+use crate::cluster::ports::PortReservation;
 use crate::cluster::request::{ClusterError, ClusterRequest};
-use crate::cluster::schedule::Schedule;
+use crate::cluster::schedule::FaultSchedule;
 use crate::cluster::traffic::TrafficLog;
-use crate::links::{Condition, Link, LinkEvent, LinkSetup};
+use crate::links::{Link, LinkConfig, LinkEvent, LinkState};
 
 impl<'a> Cluster<'a> {
-    /// Takes ports, opens links and prepares processes; nothing runs yet.
-    pub(in crate::cluster) async fn set_up(
+    /// Reserves ports, opens links and creates the members, without starting any process.
+    pub(in crate::cluster) async fn new(
         request: &ClusterRequest<'a>,
         directory: &RunDir,
         programs: &Path,
-        begun: Instant,
+        started_at: Instant,
         cpu_limit: Duration,
     ) -> Result<Self, ClusterError> {
         let scenario = request.scenario;
         let count = scenario.processes.iter().map(|process| process.ports).sum();
-        let ports = Ports::take(count).map_err(ClusterError::Links)?;
+        let ports = PortReservation::reserve(count).map_err(ClusterError::Links)?;
         let mut rest = &ports.numbers[..];
         let own = scenario.processes.iter().map(|process| {
             let (own, others) = rest.split_at(process.ports);
             rest = others;
             own.to_vec()
         });
-        let own: Vec<Vec<u16>> = own.collect();
-        let schedule = Schedule::new(&scenario.disturbances);
-        let (links, passed) = open(request, &schedule, &own, begun).await?;
-        let (speak, process_events) = mpsc::channel(256);
-        let logs = directory.path().join(NODES);
-        let place = Place {
+        let member_ports: Vec<Vec<u16>> = own.collect();
+        let schedule = FaultSchedule::new(&scenario.faults);
+        let (links, link_events) =
+            open_links(request, &schedule, &member_ports, started_at).await?;
+        let (event_sender, process_events) = mpsc::channel(256);
+        let logs = directory.path().join(NODES_DIR);
+        let config = MemberConfig {
             programs,
             logs: &logs,
-            begun,
+            started_at,
             cpu_limit,
         };
         let mut members = Vec::new();
-        for (number, process) in scenario.processes.iter().enumerate() {
-            let peers = peers(scenario, process, &links);
-            let own = (&own[number][..], &peers[..]);
-            let member = Member::new(number, process, own, &place, speak.clone());
+        for (index, process) in scenario.processes.iter().enumerate() {
+            let peers = resolve_peers(scenario, process, &links);
+            let endpoints = (&member_ports[index][..], &peers[..]);
+            let member = Member::new(index, process, endpoints, &config, event_sender.clone());
             members.push(member.map_err(ClusterError::Links)?);
         }
         let names = scenario
             .links()
             .map(|(from, to)| (from.to_owned(), to.to_owned()));
-        let clients = clients(request, directory, begun, &links)?;
-        let of_clients = scenario.clients().iter().map(|client| client.to.len());
+        let clients = create_clients(request, directory, started_at, &links)?;
+        let client_link_counts = scenario.clients().iter().map(|client| client.to.len());
         Ok(Self {
             scenario,
             programs: programs.to_owned(),
             logs,
-            begun,
+            started_at,
             ready_at: None,
             members,
             process_events,
             links,
-            passed,
+            link_events,
             schedule,
             traffic: TrafficLog::default(),
             clients,
-            journal: Journal::new(directory.journal()?, names.collect(), of_clients.sum()),
-            not_started: Vec::new(),
+            journal: Journal::new(
+                directory.create_journal()?,
+                names.collect(),
+                client_link_counts.sum(),
+            ),
+            start_failures: Vec::new(),
             crashes: Vec::new(),
-            held: Vec::new(),
-            cause: None,
+            check_outcomes: Vec::new(),
+            stop_reason: None,
             _ports: ports,
         })
     }
 }
 
-/// Opens all links, and what is heard of them.
-async fn open(
+/// Opens all links. Returns them with the receiver of their events.
+async fn open_links(
     request: &ClusterRequest<'_>,
-    schedule: &Schedule<'_>,
+    schedule: &FaultSchedule<'_>,
     ports: &[Vec<u16>],
-    begun: Instant,
+    started_at: Instant,
 ) -> Result<(Vec<Link>, mpsc::UnboundedReceiver<LinkEvent>), ClusterError> {
     let scenario = request.scenario;
-    let (sender, passed) = mpsc::unbounded_channel();
+    let (sender, link_events) = mpsc::unbounded_channel();
     let mut links = Vec::new();
     for (number, (from, to)) in scenario.links().enumerate() {
         let is_target = |process: &Process| process.name == to;
         let target = scenario.processes.iter().position(is_target);
         let target = target.and_then(|target| ports[target].first().copied());
-        let mut condition = Condition::default();
-        for fault in schedule.always() {
-            change(scenario, fault, (from, to), true, &mut condition);
+        let mut condition = LinkState::default();
+        for fault in schedule.initial_faults() {
+            apply_link_fault(scenario, fault, (from, to), true, &mut condition);
         }
-        let link = Link::open(LinkSetup {
+        let link = Link::open(LinkConfig {
             number,
             target: target.unwrap_or_default(),
             condition,
             stream: request.seed.stream(&format!("link {from} {to}")),
-            begun,
+            start_time: started_at,
             events: sender.clone(),
         });
         links.push(link.await.map_err(ClusterError::Links)?);
     }
-    Ok((links, passed))
+    Ok((links, link_events))
 }
 
-/// The clients of the workload, if there is one.
-fn clients(
+/// Creates the clients of the workload, if the scenario has one.
+fn create_clients(
     request: &ClusterRequest<'_>,
     directory: &RunDir,
-    begun: Instant,
+    started_at: Instant,
     links: &[Link],
 ) -> Result<Option<Clients>, ClusterError> {
     let Some(settings) = &request.scenario.workload else {
         return Ok(None);
     };
-    let links = links_of_clients(request.scenario, links);
-    let history = directory.history()?;
+    let links = client_links(request.scenario, links);
+    let history = directory.create_history()?;
     Ok(Some(Clients::new(
         settings,
         request.seed,
-        begun,
+        started_at,
         links,
         history,
     )))
 }
 
-/// By client.
-fn links_of_clients(scenario: &Scenario, links: &[Link]) -> Vec<Vec<ClientLink>> {
-    let of = |client: &ClientSetup| {
+/// Returns the links of each client.
+fn client_links(scenario: &Scenario, links: &[Link]) -> Vec<Vec<ClientLink>> {
+    let links_for = |client: &ClientSetup| {
         let ends = scenario.links().zip(links).enumerate();
         let own = ends.filter(|(_, ((from, _), _))| *from == client.name);
         let own = own.map(|(number, ((_, to), link))| ClientLink {
@@ -149,19 +154,20 @@ fn links_of_clients(scenario: &Scenario, links: &[Link]) -> Vec<Vec<ClientLink>>
         });
         own.collect()
     };
-    scenario.clients().iter().map(of).collect()
+    scenario.clients().iter().map(links_for).collect()
 }
 
-/// Where a process finds those that it needs, by the names that it has for them.
-fn peers(scenario: &Scenario, process: &Process, links: &[Link]) -> Vec<Peer> {
+/// Returns the address of the link to each peer that `process` needs, under the name that the
+/// process uses for it.
+fn resolve_peers(scenario: &Scenario, process: &Process, links: &[Link]) -> Vec<PeerAddress> {
     let ends = scenario.links().zip(links);
     let own = ends.filter(|((from, _), _)| *from == process.name);
     let peers = process
         .needs
         .iter()
         .zip(own)
-        .map(|(called, (_, link))| Peer {
-            name: called.clone(),
+        .map(|(alias, (_, link))| PeerAddress {
+            name: alias.clone(),
             host: "127.0.0.1".to_owned(),
             port: link.port(),
         });

@@ -1,4 +1,4 @@
-//! What runs, and what is known of it so far.
+//! The state of a cluster run.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,62 +12,65 @@ use workloads::scenario::Scenario;
 use crate::cluster::clients::Clients;
 use crate::cluster::journal::Journal;
 use crate::cluster::members::{Member, ProcessEvent};
-use crate::cluster::ports::Ports;
-use crate::cluster::schedule::Schedule;
+use crate::cluster::ports::PortReservation;
+use crate::cluster::schedule::FaultSchedule;
 use crate::cluster::traffic::TrafficLog;
 use crate::links::{Link, LinkEvent};
-use crate::stop::Cause;
+use crate::stop::StopReason;
 
-/// Everything that runs.
+/// A running cluster: its processes, links and clients, and the results so far.
 pub(in crate::cluster) struct Cluster<'a> {
     pub(super) scenario: &'a Scenario,
     pub(super) programs: PathBuf,
     pub(super) logs: PathBuf,
-    pub(super) begun: Instant,
-    /// When all programs in the background were ready.
+    pub(super) started_at: Instant,
+    /// The time at which the wait for the background processes ended. Fault times are relative to
+    /// it.
     pub(super) ready_at: Option<Instant>,
     pub(super) members: Vec<Member<'a>>,
     pub(super) process_events: mpsc::Receiver<ProcessEvent>,
     pub(super) links: Vec<Link>,
-    pub(super) passed: mpsc::UnboundedReceiver<LinkEvent>,
-    pub(super) schedule: Schedule<'a>,
+    pub(super) link_events: mpsc::UnboundedReceiver<LinkEvent>,
+    pub(super) schedule: FaultSchedule<'a>,
     pub(super) traffic: TrafficLog<'a>,
     /// The clients of the workload, if there is one.
     pub(super) clients: Option<Clients>,
     pub(super) journal: Journal,
-    /// Why programs did not come up.
-    pub(super) not_started: Vec<Anomaly>,
-    /// What they did that they must not.
+    /// Build and startup failures.
+    pub(super) start_failures: Vec<Anomaly>,
+    /// Unexpected exits and timeouts after startup.
     pub(super) crashes: Vec<Anomaly>,
-    pub(super) held: Vec<Result<(), (&'static str, String)>>,
-    /// What ended it before its time.
-    pub(super) cause: Option<Cause>,
-    pub(super) _ports: Ports,
+    /// The latest outcome of each check. An error is the kind of anomaly and its message.
+    pub(super) check_outcomes: Vec<Result<(), (&'static str, String)>>,
+    /// The reason why the run stopped early, if it did.
+    pub(super) stop_reason: Option<StopReason>,
+    pub(super) _ports: PortReservation,
 }
 
 impl Cluster<'_> {
-    /// A program does not come up.
-    pub(super) fn no_start(&mut self, kind: &str, name: &str, what: String) {
-        let anomaly = self.anomaly(kind, name, what);
-        self.not_started.push(anomaly);
+    /// Records that the program `name` failed to build or start.
+    pub(super) fn record_start_failure(&mut self, kind: &str, name: &str, message: String) {
+        let anomaly = self.log_anomaly(kind, name, message);
+        self.start_failures.push(anomaly);
     }
 
-    /// A program does what it must not.
-    pub(super) fn crash(&mut self, kind: &str, name: &str, what: String) {
-        let anomaly = self.anomaly(kind, name, what);
+    /// Records that the program `name` exited unexpectedly or timed out.
+    pub(super) fn record_crash(&mut self, kind: &str, name: &str, message: String) {
+        let anomaly = self.log_anomaly(kind, name, message);
         self.crashes.push(anomaly);
     }
 
-    fn anomaly(&mut self, kind: &str, name: &str, what: String) -> Anomaly {
-        self.journal.about(self.begun.elapsed(), name, &what);
-        let mut anomaly = Anomaly::new(kind, what);
+    fn log_anomaly(&mut self, kind: &str, name: &str, message: String) -> Anomaly {
+        self.journal
+            .record_node_event(self.started_at.elapsed(), name, &message);
+        let mut anomaly = Anomaly::new(kind, message);
         anomaly.summary = display_text(&anomaly.summary).into_owned();
         anomaly.nodes.push(name.to_owned());
         anomaly
     }
 
-    /// How long all programs in the background have been ready.
-    pub(super) fn since_ready(&self) -> Duration {
+    /// Returns the time since the background processes became ready, or zero before that.
+    pub(super) fn elapsed_since_ready(&self) -> Duration {
         self.ready_at
             .map_or(Duration::ZERO, |ready| ready.elapsed())
     }

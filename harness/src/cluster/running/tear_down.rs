@@ -1,30 +1,30 @@
-//! After the last check: everything ends.
+//! Shuts down a cluster and collects its results.
 
 use checker::run::CheckResult;
 use checker::run::display_text;
 
 use super::state::Cluster;
 use crate::cluster::checks;
-use crate::cluster::document::{End, FAULTS, report};
-use crate::cluster::sentences::fault_in_words;
+use crate::cluster::document::{ClusterOutcome, FAULTS_CHECK, node_report};
+use crate::cluster::sentences::describe_fault;
 use crate::links::Link;
-use crate::run::Finished;
+use crate::run::RecordingSummary;
 
 const STOPPED_EARLY: &str = "The run was stopped before progress could be checked.";
 
 impl Cluster<'_> {
-    /// Writes down what happened on links and was not taken yet.
-    fn take_what_passed(&mut self) {
-        while let Ok(event) = self.passed.try_recv() {
-            self.journal.take(&event);
+    /// Writes all queued link events to the journal.
+    fn drain_link_events(&mut self) {
+        while let Ok(event) = self.link_events.try_recv() {
+            self.journal.on_link_event(&event);
         }
     }
 
-    /// Ends everything, and says how it was.
-    pub(in crate::cluster) async fn tear_down(mut self) -> End {
-        self.take_what_passed();
-        self.journal.counts.links.bytes = self.links.iter().map(Link::carried_bytes).sum();
-        // What breaks from now on, we break.
+    /// Stops all clients, processes and links, and returns the results of the run.
+    pub(in crate::cluster) async fn shutdown(mut self) -> ClusterOutcome {
+        self.drain_link_events();
+        self.journal.counts.links.bytes = self.links.iter().map(Link::delivered_bytes).sum();
+        // Copy the counters now, so that they exclude connections broken by the shutdown.
         let counts = self.journal.counts;
         // Requests that fail because of the shutdown must not count against the programs.
         if let Some(clients) = &mut self.clients {
@@ -34,55 +34,55 @@ impl Cluster<'_> {
             member.shutdown().await;
         }
         self.links.clear();
-        self.take_what_passed();
-        let mut all = vec![
-            CheckResult::from_anomalies("start", self.not_started, "All programs started."),
+        self.drain_link_events();
+        let mut results = vec![
+            CheckResult::from_anomalies("start", self.start_failures, "All programs started."),
             CheckResult::from_anomalies("crash", self.crashes, "No crashes."),
         ];
-        let never = self.schedule.never_begun();
-        if let Some(first) = never.first() {
-            let what = fault_in_words(&self.scenario.disturbances[*first].fault);
-            let what = display_text(&what);
+        let unstarted = self.schedule.unstarted_faults();
+        if let Some(first) = unstarted.first() {
+            let description = describe_fault(&self.scenario.faults[*first].fault);
+            let description = display_text(&description);
             let summary = format!(
-                "Faults not tested: {} of {} never started (first: {what}).",
-                never.len(),
-                self.scenario.disturbances.len()
+                "Faults not tested: {} of {} never started (first: {description}).",
+                unstarted.len(),
+                self.scenario.faults.len()
             );
-            all.push(CheckResult::unknown(FAULTS, summary));
+            results.push(CheckResult::unknown(FAULTS_CHECK, summary));
         }
-        // An interrupted run has no last checks.
-        let held = self
-            .held
+        // A run that was interrupted before its checks has no outcomes for them.
+        let outcomes = self
+            .check_outcomes
             .into_iter()
             .map(Some)
             .chain(std::iter::repeat(None));
-        let judged = self.scenario.checks.iter().zip(held);
-        all.extend(judged.map(|(check, held)| checks::result(check, held)));
+        let evaluated = self.scenario.checks.iter().zip(outcomes);
+        results.extend(evaluated.map(|(check, outcome)| checks::to_check_result(check, outcome)));
         let clients = self.clients.map(|clients| clients.finish(&self.journal));
-        let (judged, stats, unwritten) = clients.unwrap_or_default();
-        let is_stopped = self.cause.is_some();
-        all.extend(judged.into_iter().map(|check| {
+        let (client_results, stats, history_error) = clients.unwrap_or_default();
+        let is_stopped = self.stop_reason.is_some();
+        results.extend(client_results.into_iter().map(|check| {
             // A correct store may not have returned any value yet when the run is stopped.
             match check.anomalies.first() {
-                Some(found) if is_stopped && found.kind == "never-acknowledged" => {
+                Some(anomaly) if is_stopped && anomaly.kind == "never-acknowledged" => {
                     CheckResult::unknown(&check.name, STOPPED_EARLY)
                 }
                 _ => check,
             }
         }));
-        let nodes = self.members.iter().map(report).collect();
-        let (journal_hash, trouble) = self.journal.finish();
-        End {
-            checks: all,
+        let nodes = self.members.iter().map(node_report).collect();
+        let (journal_hash, journal_error) = self.journal.finish();
+        ClusterOutcome {
+            checks: results,
             nodes,
-            finished: Finished {
+            finished: RecordingSummary {
                 journal_hash,
-                trouble: trouble.or(unwritten),
+                first_error: journal_error.or(history_error),
             },
             counts,
             stats,
-            cause: self.cause,
-            wall_s: self.begun.elapsed().as_secs_f64(),
+            stop_reason: self.stop_reason,
+            wall_s: self.started_at.elapsed().as_secs_f64(),
         }
     }
 }

@@ -1,71 +1,74 @@
-//! Clients of a simulated run.
+//! Tests for client scheduling.
 
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, workload_by_name};
 
-use crate::core::{Core, HostLimits, Input, Output};
+use crate::core::{Engine, HostLimits, Input, Output};
 use crate::drive::simulated;
-use crate::plan::{LeftOut, Plan};
+use crate::plan::{OmittedOps, Plan};
 
-/// What clients asked in the main phase: client, time and argument.
-fn asked(plan: &Plan) -> Vec<(usize, u64, String)> {
+/// Runs the plan and returns the client, time and text of each main-phase invocation.
+fn main_phase_invocations(plan: &Plan) -> Vec<(usize, u64, String)> {
     let workload = workload_by_name("g-counter").expect("a workload");
     let clients = plan.options.client_count();
-    let mut asked = Vec::new();
+    let mut invocations = Vec::new();
     simulated::run(plan, workload, "g-counter", None, &mut |event| {
         if let Event::Invoke(op) = event
             && !op.is_final
         {
-            let what = format!("{} {}", op.f, op.value);
-            asked.push((op.process as usize % clients, op.time_ns, what));
+            let description = format!("{} {}", op.f, op.value);
+            invocations.push((op.process as usize % clients, op.time_ns, description));
         }
     })
     .expect("a node");
-    asked
+    invocations
 }
 
 #[test]
-fn leaving_operations_out_moves_no_other() {
+fn skipping_ops_preserves_timing_of_others() {
     let options = RunOptions {
         workload: "g-counter".to_owned(),
         node_count: 2,
         time_limit: 5.0,
         ..RunOptions::default()
     };
-    let mut plan = Plan::draw(vec!["node".to_owned()], Seed(5), options).expect("a plan");
-    let all = asked(&plan);
-    let number_of = |i: usize| all[..i].iter().filter(|op| op.0 == all[i].0).count() as u64;
+    let mut plan = Plan::generate(vec!["node".to_owned()], Seed(5), options).expect("a plan");
+    let all = main_phase_invocations(&plan);
+    let sequence_number = |i: usize| all[..i].iter().filter(|op| op.0 == all[i].0).count() as u64;
     let kept: Vec<usize> = (0..all.len()).filter(|i| i % 3 == 1).collect();
-    let numbers: Vec<(usize, u64)> = kept.iter().map(|&i| (all[i].0, number_of(i))).collect();
-    plan.left_out = LeftOut::all_but(&numbers, 2);
+    let numbers: Vec<(usize, u64)> = kept
+        .iter()
+        .map(|&i| (all[i].0, sequence_number(i)))
+        .collect();
+    plan.left_out = OmittedOps::all_except(&numbers, 2);
     let expected: Vec<_> = kept.iter().map(|&i| all[i].clone()).collect();
     assert!(expected.len() > 3, "{all:?}");
-    // A line takes a node a microsecond: times move by a few of those.
+    // Each line costs a node one microsecond, so times shift slightly. Round to milliseconds.
     let rounded = |ops: &[(usize, u64, String)]| -> Vec<(usize, u64, String)> {
         let round = |(c, t, w): &(usize, u64, String)| (*c, (t + 500_000) / 1_000_000, w.clone());
         ops.iter().map(round).collect()
     };
-    assert_eq!(rounded(&asked(&plan)), rounded(&expected));
+    assert_eq!(rounded(&main_phase_invocations(&plan)), rounded(&expected));
 }
 
 #[test]
-fn a_node_that_is_gone_for_good_is_not_asked_again_and_again() {
+fn dead_node_is_not_retried() {
     let options = RunOptions {
         workload: "broadcast".to_owned(),
         node_count: 2,
         time_limit: 10.0,
         ..RunOptions::default()
     };
-    let plan = Plan::draw(vec!["node".to_owned()], Seed(1), options).expect("a plan");
+    let plan = Plan::generate(vec!["node".to_owned()], Seed(1), options).expect("a plan");
     let limits = HostLimits {
-        starting_at_once: 2,
+        max_concurrent_starts: 2,
         language: None,
-        lines_per_second: None,
+        max_lines_per_second: None,
     };
     let broadcast = workload_by_name("broadcast").expect("a workload");
-    let mut core = Core::new(&plan, broadcast, limits);
+    let mut core = Engine::new(&plan, broadcast, limits);
     let mut out = Vec::new();
-    core.begin(&mut out);
+    core.start(&mut out);
     core.step(0, Input::Started(0), &mut out);
     core.step(
         0,
@@ -77,14 +80,15 @@ fn a_node_that_is_gone_for_good_is_not_asked_again_and_again() {
     while let Some(next_ns) = core.next_deadline_ns() {
         core.step(next_ns, Input::Tick, &mut out);
     }
-    let asked = |id: &str| {
-        let is_asked = |o: &&Output| matches!(o, Output::Event(Event::Invoke(op)) if op.node == id);
-        out.iter().filter(is_asked).count()
+    let request_count = |id: &str| {
+        let is_request =
+            |o: &&Output| matches!(o, Output::Event(Event::Invoke(op)) if op.node == id);
+        out.iter().filter(is_request).count()
     };
-    assert!(asked("n0") > 2, "{}", asked("n0"));
+    assert!(request_count("n0") > 2, "{}", request_count("n0"));
     assert_eq!(
-        asked("n1"),
+        request_count("n1"),
         2,
-        "once while clients are at it, and once in the end"
+        "expected one request in the main phase and one final read"
     );
 }

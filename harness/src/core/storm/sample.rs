@@ -1,29 +1,35 @@
-//! Of what a storm is: lines counted by what they are.
+//! A sample of the lines in a message storm, grouped by message type, sender and receiver.
 
 use std::collections::BTreeMap;
 
-/// The type of a message, and sender and receiver; or no message.
-pub(super) type Kind = Option<(String, String, String)>;
+/// The `(type, src, dest)` of a message, or `None` for a line that is not a message.
+pub(super) type LineKind = Option<(String, String, String)>;
 
-/// Lines by what they are.
+/// Counts of sampled lines, by kind.
 #[derive(Default)]
 pub(super) struct Sample {
     pub(super) total: u64,
-    kinds: BTreeMap<Kind, Sampled>,
+    kinds: BTreeMap<LineKind, SampleEntry>,
 }
 
-/// Lines of one kind.
-pub(super) struct Sampled {
+/// The number of sampled lines of one kind, with an example.
+pub(super) struct SampleEntry {
     count: u64,
-    /// The first of them, and its number if it is a message.
+    /// The first line of this kind, quoted.
     line: String,
+    /// The message ID of that line, if it is a message.
     pub(super) message: Option<u64>,
 }
 
 impl Sample {
-    pub(super) fn add(&mut self, kind: Kind, message: Option<u64>, line: impl FnOnce() -> String) {
+    pub(super) fn add(
+        &mut self,
+        kind: LineKind,
+        message: Option<u64>,
+        line: impl FnOnce() -> String,
+    ) {
         self.total += 1;
-        let first = || Sampled {
+        let first = || SampleEntry {
             count: 0,
             line: line(),
             message,
@@ -31,18 +37,18 @@ impl Sample {
         self.kinds.entry(kind).or_insert_with(first).count += 1;
     }
 
-    /// What there is most of; of equals the first.
-    pub(super) fn most(&self) -> Option<(&Kind, &Sampled)> {
+    /// Returns the most frequent kind. Ties go to the first in sort order.
+    pub(super) fn most_frequent(&self) -> Option<(&LineKind, &SampleEntry)> {
         self.kinds.iter().rev().max_by_key(|(_, s)| s.count)
     }
 
-    /// A sentence about what there is most of, with a space before it.
-    pub(super) fn in_words(&self) -> String {
-        let Some((kind, Sampled { line, .. })) = self.most() else {
+    /// Describes the most frequent kind in one sentence, with a leading space.
+    pub(super) fn describe(&self) -> String {
+        let Some((kind, SampleEntry { line, .. })) = self.most_frequent() else {
             return String::new();
         };
         let total = self.total;
-        let of_type = self.kinds.iter().filter(|(k, _)| same_type(k, kind));
+        let of_type = self.kinds.iter().filter(|(k, _)| has_same_type(k, kind));
         let percent = of_type.map(|(_, s)| s.count).sum::<u64>() * 100 / total;
         match kind {
             Some((kind, src, dest)) => format!(
@@ -54,12 +60,12 @@ impl Sample {
     }
 }
 
-fn same_type(a: &Kind, b: &Kind) -> bool {
+fn has_same_type(a: &LineKind, b: &LineKind) -> bool {
     a.as_ref().map(|a| &a.0) == b.as_ref().map(|b| &b.0)
 }
 
-/// What to do about lines that are not messages between nodes.
-pub(super) fn hint(kind: &Kind) -> Option<String> {
+/// Returns a hint for a storm of lines that are not messages between two different nodes.
+pub(super) fn hint(kind: &LineKind) -> Option<String> {
     let text = match kind {
         None => "Look for a loop that prints without end.",
         Some((_, _, dest)) if dest.starts_with('c') => {

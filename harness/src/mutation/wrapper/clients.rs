@@ -1,4 +1,4 @@
-//! Variants that answer client requests themselves.
+//! Variants that respond to client requests without passing them to the program.
 
 use std::collections::BTreeMap;
 
@@ -7,28 +7,31 @@ use serde_json::{Value, json};
 use super::message::Message;
 use super::node::{Behavior, Node};
 
-/// Number of requests of each type that a node serves correctly. Like a lazy submission, a variant
-/// passes short sample cases, so these cannot mask a gap in the runs.
-const WARM_UP: u64 = 2;
+/// Number of requests of each type that a node serves correctly before the variant takes effect.
+/// The variant therefore passes short sample cases, which could otherwise hide that the runs miss
+/// the bug.
+const WARM_UP_REQUESTS: u64 = 2;
 
 /// Counts the requests of the types that a variant changes.
-pub(super) struct Selection(BTreeMap<String, u64>);
+pub(super) struct RequestCounter(BTreeMap<String, u64>);
 
-impl Selection {
+impl RequestCounter {
+    /// Creates a counter for the given request types.
     pub(super) fn new(types: &[String]) -> Self {
         Self(types.iter().map(|kind| (kind.clone(), 0)).collect())
     }
 
-    /// Counts a selected request, and returns its number: 0 during the warm-up, then 1, 2, ...
-    fn count(&mut self, node: &Node, request: &Message) -> Option<u64> {
+    /// Counts a request and returns its sequence number: 0 during the warm-up, then 1, 2, and so
+    /// on. Returns `None` if the message is not a client request of a selected type.
+    fn record(&mut self, node: &Node, request: &Message) -> Option<u64> {
         let is_request = !node.is_peer(request.src()) && request.body().get("msg_id").is_some();
         let count = self.0.get_mut(request.kind()).filter(|_| is_request)?;
         *count += 1;
-        Some(count.saturating_sub(WARM_UP))
+        Some(count.saturating_sub(WARM_UP_REQUESTS))
     }
 }
 
-/// Remembers the program's successful responses, by a key of the request.
+/// A cache of the program's successful responses, indexed by a key derived from the request.
 #[derive(Default)]
 struct ResponseCache {
     /// The `msg_id` and the key of each client's pending request.
@@ -58,37 +61,39 @@ fn arguments(request: &Message) -> impl Iterator<Item = (&String, &Value)> {
     fields.filter(|(name, _)| !matches!(name.as_str(), "type" | "msg_id"))
 }
 
-/// Answers three of four requests with error 11.
-pub(super) struct RefuseRequests(pub(super) Selection);
+/// A variant that rejects three out of four requests with error 11 (temporarily unavailable).
+pub(super) struct RefuseRequests(pub(super) RequestCounter);
 
 impl Behavior for RefuseRequests {
     fn on_input(&mut self, node: &mut Node, message: Message) {
-        match self.0.count(node, &message) {
+        match self.0.record(node, &message) {
             Some(number) if !number.is_multiple_of(4) => {
                 let error = json!({"type": "error", "code": 11, "text": "refused by the variant"});
-                node.send(&message.response(error));
+                node.send(&message.to_response(error));
             }
             _ => node.deliver(&message),
         }
     }
 }
 
-/// Acknowledges every third update with a copy of the last response to that type of request.
+/// A variant that drops every third update, and acknowledges it with a copy of the last response to
+/// that request type.
 pub(super) struct DropUpdates {
-    selection: Selection,
+    counter: RequestCounter,
     cache: ResponseCache,
 }
 
 impl DropUpdates {
-    pub(super) fn new(selection: Selection) -> Self {
+    /// Creates the variant for the selected request types.
+    pub(super) fn new(counter: RequestCounter) -> Self {
         let cache = ResponseCache::default();
-        Self { selection, cache }
+        Self { counter, cache }
     }
 }
 
 impl Behavior for DropUpdates {
     fn on_input(&mut self, node: &mut Node, message: Message) {
-        let Some(number) = self.selection.count(node, &message) else {
+        let Some(number) = self.counter.record(node, &message) else {
             return node.deliver(&message);
         };
         let last = self.cache.bodies.get(message.kind());
@@ -96,13 +101,13 @@ impl Behavior for DropUpdates {
             self.cache.on_request(&message, message.kind().to_owned());
             return node.deliver(&message);
         };
-        // Fields that the response repeats must be those of this request.
+        // Fields that the response echoes must have the values of this request.
         for (name, value) in arguments(&message) {
             if let Some(field) = body.get_mut(name) {
                 field.clone_from(value);
             }
         }
-        node.send(&message.response(body));
+        node.send(&message.to_response(body));
     }
 
     fn on_output(&mut self, node: &mut Node, message: Message) {
@@ -111,27 +116,29 @@ impl Behavior for DropUpdates {
     }
 }
 
-/// Answers a read with the response to an earlier read that had the same arguments.
+/// A variant that responds to a read with the cached response to an earlier read with the same
+/// arguments.
 pub(super) struct StaleReads {
-    selection: Selection,
+    counter: RequestCounter,
     cache: ResponseCache,
 }
 
 impl StaleReads {
-    pub(super) fn new(selection: Selection) -> Self {
+    /// Creates the variant for the selected request types.
+    pub(super) fn new(counter: RequestCounter) -> Self {
         let cache = ResponseCache::default();
-        Self { selection, cache }
+        Self { counter, cache }
     }
 }
 
 impl Behavior for StaleReads {
     fn on_input(&mut self, node: &mut Node, message: Message) {
-        let Some(number) = self.selection.count(node, &message) else {
+        let Some(number) = self.counter.record(node, &message) else {
             return node.deliver(&message);
         };
         let key = json!([message.kind(), arguments(&message).collect::<Vec<_>>()]).to_string();
         if let Some(body) = self.cache.bodies.get(&key).filter(|_| number > 0) {
-            return node.send(&message.response(body.clone()));
+            return node.send(&message.to_response(body.clone()));
         }
         self.cache.on_request(&message, key);
         node.deliver(&message);

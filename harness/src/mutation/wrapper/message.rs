@@ -19,6 +19,7 @@ impl Message {
         message.body().is_object().then_some(message)
     }
 
+    /// Creates a message with an envelope.
     pub(super) fn new(src: &str, dest: &str, body: &Value) -> Self {
         Self::from_value(json!({"src": src, "dest": dest, "body": body}))
     }
@@ -28,8 +29,8 @@ impl Message {
         Self { line, value }
     }
 
-    /// Returns the response to this request.
-    pub(super) fn response(&self, mut body: Value) -> Self {
+    /// Builds the response to this request from `body`, and sets its `in_reply_to`.
+    pub(super) fn to_response(&self, mut body: Value) -> Self {
         body["in_reply_to"] = self.body()["msg_id"].clone();
         match self.value.get("body") {
             Some(_) => Self::new(self.dest(), self.src(), &body),
@@ -37,8 +38,8 @@ impl Message {
         }
     }
 
-    /// Returns the message with a changed body.
-    pub(super) fn edited(mut self, edit: impl FnOnce(&mut Map<String, Value>)) -> Self {
+    /// Applies `edit` to the body and returns the modified message.
+    pub(super) fn map_body(mut self, edit: impl FnOnce(&mut Map<String, Value>)) -> Self {
         let pointer = self.value.get("body").map_or("", |_| "/body");
         if let Some(Value::Object(body)) = self.value.pointer_mut(pointer) {
             edit(body);
@@ -46,22 +47,27 @@ impl Message {
         Self::from_value(self.value)
     }
 
+    /// Returns the serialized message, without a trailing newline.
     pub(super) fn line(&self) -> &[u8] {
         &self.line
     }
 
+    /// Returns the sender, or an empty string if there is no envelope.
     pub(super) fn src(&self) -> &str {
         self.value["src"].as_str().unwrap_or_default()
     }
 
+    /// Returns the recipient, or an empty string if there is no envelope.
     pub(super) fn dest(&self) -> &str {
         self.value["dest"].as_str().unwrap_or_default()
     }
 
+    /// Returns the body, which is the whole message if there is no envelope.
     pub(super) fn body(&self) -> &Value {
         self.value.get("body").unwrap_or(&self.value)
     }
 
+    /// Returns the `type` field of the body, or an empty string if it is missing.
     pub(super) fn kind(&self) -> &str {
         self.body()["type"].as_str().unwrap_or_default()
     }

@@ -1,8 +1,9 @@
-//! The process that turns a program on stdin and stdout into a variant: `splitbrain variant`.
+//! The `splitbrain variant` wrapper, which mutates the behavior of a program that uses stdin and
+//! stdout.
 //!
-//! Each variant that changes messages is a pure state machine, a `Behavior`. `process` connects it
-//! to the pipes and the clock. To the harness the wrapper is an ordinary program, so it works in
-//! transcripts, in virtual time, in the sandbox and in `replay`.
+//! Each variant that changes messages is a pure state machine that implements `Behavior`. The
+//! `process` module connects it to the pipes and the clock. The harness sees the wrapper as an
+//! ordinary program, so it works in transcripts, in virtual time, in the sandbox and in `replay`.
 
 mod clients;
 mod message;
@@ -24,7 +25,7 @@ pub use process::run;
 
 /// The variant and its parameters.
 #[derive(Debug, Clone, Args)]
-pub struct Config {
+pub struct WrapperConfig {
     /// The variant.
     #[arg(long = "name")]
     pub variant: Variant,
@@ -39,10 +40,10 @@ pub struct Config {
     pub delay_ms: u64,
 }
 
-impl Config {
+impl WrapperConfig {
     /// Returns the command that runs `program` as this variant.
     pub(super) fn wrap(&self, program: &Program) -> io::Result<Program> {
-        let bin = program.anchored(&env::current_dir()?).bin;
+        let bin = program.to_absolute(&env::current_dir()?).bin;
         // With `=`, no value is mistaken for the name of a file.
         let mut args = vec![
             "variant".to_owned(),
@@ -61,19 +62,19 @@ impl Config {
     }
 
     /// Returns the state machine, or `None` if the variant only changes how the program starts.
-    fn behavior(&self) -> Option<Box<dyn Behavior>> {
-        use clients::{DropUpdates, RefuseRequests, Selection, StaleReads};
-        use traffic::Delay;
-        let selection = Selection::new(&self.requests);
+    fn build_behavior(&self) -> Option<Box<dyn Behavior>> {
+        use clients::{DropUpdates, RefuseRequests, RequestCounter, StaleReads};
+        use traffic::DelayMessages;
+        let counter = RequestCounter::new(&self.requests);
         Some(match self.variant {
-            Variant::RefuseRequests => Box::new(RefuseRequests(selection)),
-            Variant::DropUpdates => Box::new(DropUpdates::new(selection)),
-            Variant::StaleReads => Box::new(StaleReads::new(selection)),
+            Variant::RefuseRequests => Box::new(RefuseRequests(counter)),
+            Variant::DropUpdates => Box::new(DropUpdates::new(counter)),
+            Variant::StaleReads => Box::new(StaleReads::new(counter)),
             Variant::DropPeerMessages => Box::new(traffic::DropPeerMessages),
             Variant::SingleNode => Box::new(primary::SingleNode::default()),
             Variant::UseService => Box::new(primary::UseService::default()),
             Variant::SlowPeerMessages | Variant::BatchPeerMessages | Variant::SlowResponses => {
-                Box::new(Delay::new(self.variant, self.delay_ms))
+                Box::new(DelayMessages::new(self.variant, self.delay_ms))
             }
             Variant::DuplicatePeerMessages => Box::new(traffic::DuplicatePeerMessages),
             Variant::ExtraFields => Box::new(traffic::ExtraFields),

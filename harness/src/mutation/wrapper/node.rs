@@ -16,21 +16,21 @@ pub(super) trait Behavior {
         node.send(&message);
     }
 
-    /// Returns the time of the next call of `on_timer`.
+    /// Returns the time at which `on_timer` should next be called, if any.
     fn deadline_ms(&self) -> Option<u64> {
         None
     }
 
-    /// Handles the deadline.
+    /// Handles the expiry of the deadline.
     fn on_timer(&mut self, _node: &mut Node) {}
 }
 
-/// The node's identity, its clock, and the bytes that wait to be written.
+/// The wrapped node's identity, clock and output buffers.
 #[derive(Debug, Default)]
 pub(super) struct Node {
     pub(super) id: String,
     pub(super) ids: Vec<String>,
-    /// The clients that `init` lists as nodes. They are left out of `ids`.
+    /// The clients that `init` lists as nodes. They are excluded from `ids`.
     pub(super) players: Vec<String>,
     pub(super) now_ms: u64,
     pub(super) to_program: Vec<u8>,
@@ -70,13 +70,16 @@ impl Node {
         push_line(&mut self.to_network, message.line());
     }
 
+    /// Returns true if `address` is another node of the cluster.
     pub(super) fn is_peer(&self, address: &str) -> bool {
         address != self.id && self.ids.iter().any(|id| id == address)
     }
 
     /// Returns true for a client of the workload. `c0` only sends `init` and setup requests.
     pub(super) fn is_client(&self, address: &str) -> bool {
-        address != "c0" && Service::at(address).is_none() && self.ids.iter().all(|id| id != address)
+        address != "c0"
+            && Service::from_address(address).is_none()
+            && self.ids.iter().all(|id| id != address)
     }
 }
 

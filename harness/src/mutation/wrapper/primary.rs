@@ -1,8 +1,8 @@
 //! Variants with a single copy of the state, on the first node (the primary).
 //!
-//! Every program is initialized as a cluster of one node. The other nodes pass client requests to
-//! the primary, over the network or through the `lin-kv` service. Each request is executed at most
-//! once, so the variants are wrong only in not being distributed.
+//! Every program is initialized as a single-node cluster. The other nodes forward client requests
+//! to the primary, over the network or through the `lin-kv` service. Each request is executed at
+//! most once, so the only defect of these variants is that they are not distributed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::message::Message;
 use super::node::{Behavior, Node};
 
-/// Time between two polls of the service.
-const POLL_MS: u64 = 100;
+/// Interval between polls of the `lin-kv` service.
+const POLL_INTERVAL_MS: u64 = 100;
 
 fn primary(node: &Node) -> &str {
     node.ids.first().unwrap_or(&node.id)
@@ -24,10 +24,10 @@ fn is_for_primary(node: &Node, message: &Message) -> bool {
     primary(node) != node.id && node.is_client(message.src()) && message.kind() != "init"
 }
 
-/// Delivers a message, and hides the peers if it is `init`.
-fn deliver_alone(node: &mut Node, mut message: Message) {
+/// Delivers a message to the program. An `init` message is rewritten to list only this node.
+fn deliver_without_peers(node: &mut Node, mut message: Message) {
     if message.kind() == "init" {
-        message = message.edited(|body| _ = body.insert("node_ids".into(), json!([node.id])));
+        message = message.map_body(|body| _ = body.insert("node_ids".into(), json!([node.id])));
     }
     node.deliver(&message);
 }
@@ -53,8 +53,9 @@ impl Sessions {
         }
     }
 
-    /// Returns the origin if the program responds to a forwarded request. Sends any other message,
-    /// except to peers.
+    /// Routes a message from the program. For a response to a forwarded request, returns the node
+    /// that forwarded it. Any other message is sent directly, or dropped if it is addressed to a
+    /// peer.
     fn route(&self, node: &mut Node, message: &Message) -> Option<&str> {
         let session = self.0.get(message.dest());
         let reply_to = message.body()["in_reply_to"].as_u64();
@@ -66,7 +67,8 @@ impl Sessions {
     }
 }
 
-/// Forwards requests and responses over the network, without retries.
+/// A variant that forwards requests to the primary over the network and relays the responses,
+/// without retries.
 #[derive(Default)]
 pub(super) struct SingleNode {
     sessions: Sessions,
@@ -83,7 +85,7 @@ impl Behavior for SingleNode {
             return node.send(&Message::new(&node.id, primary(node), &forward));
         }
         if !node.is_peer(src) {
-            return deliver_alone(node, message);
+            return deliver_without_peers(node, message);
         }
         let (client, inner) = (body["client"].as_str().unwrap_or_default(), &body["body"]);
         if primary(node) == node.id {
@@ -102,10 +104,11 @@ impl Behavior for SingleNode {
     }
 }
 
-/// Exchanges requests and responses through `lin-kv`, which no partition affects.
+/// A variant that exchanges requests and responses with the primary through `lin-kv`, which
+/// partitions do not affect.
 ///
-/// For each peer, a node writes an object from client to body under the key `WRITER>READER`, and
-/// polls the opposite key.
+/// For each peer, a node writes a map from client to message body under the key `WRITER>READER`,
+/// and polls the key for the opposite direction.
 #[derive(Default)]
 pub(super) struct UseService {
     sessions: Sessions,
@@ -117,10 +120,11 @@ pub(super) struct UseService {
 }
 
 impl UseService {
-    /// The `msg_id` of the wrapper's calls. It is above those that the program uses for services.
+    /// The `msg_id` of the wrapper's own service requests. The value is large so that it does not
+    /// collide with the program's ids.
     const MSG_ID: u64 = 1 << 52;
 
-    fn call(node: &mut Node, mut body: Value) {
+    fn call_service(node: &mut Node, mut body: Value) {
         body["msg_id"] = Self::MSG_ID.into();
         node.send(&Message::new(&node.id, Service::LinKv.name(), &body));
     }
@@ -128,7 +132,7 @@ impl UseService {
     fn publish(&self, node: &mut Node, reader: &str) {
         let value = json!({"writer": node.id, "bodies": self.outboxes.get(reader)});
         let key = format!("{}>{reader}", node.id);
-        Self::call(node, json!({"type": "write", "key": key, "value": value}));
+        Self::call_service(node, json!({"type": "write", "key": key, "value": value}));
     }
 
     fn push(&mut self, reader: &str, client: &str, body: &Value) {
@@ -137,7 +141,7 @@ impl UseService {
         self.changed.insert(reader.to_owned());
     }
 
-    fn on_poll(&mut self, node: &mut Node, value: &Value) {
+    fn on_poll_response(&mut self, node: &mut Node, value: &Value) {
         let writer = value["writer"].as_str().unwrap_or_default();
         for (client, body) in value["bodies"].as_object().into_iter().flatten() {
             let is_answered = |request: &Value| request["msg_id"] == body["in_reply_to"];
@@ -156,13 +160,14 @@ impl UseService {
 
 impl Behavior for UseService {
     fn on_input(&mut self, node: &mut Node, message: Message) {
-        self.next_poll_ms.get_or_insert(node.now_ms + POLL_MS);
+        self.next_poll_ms
+            .get_or_insert(node.now_ms + POLL_INTERVAL_MS);
         if is_for_primary(node, &message) {
             self.push(primary(node), message.src(), message.body());
         } else if message.body()["in_reply_to"] == Self::MSG_ID {
-            self.on_poll(node, &message.body()["value"]);
+            self.on_poll_response(node, &message.body()["value"]);
         } else {
-            deliver_alone(node, message);
+            deliver_without_peers(node, message);
         }
     }
 
@@ -177,7 +182,7 @@ impl Behavior for UseService {
     }
 
     fn on_timer(&mut self, node: &mut Node) {
-        self.next_poll_ms = Some(node.now_ms + POLL_MS);
+        self.next_poll_ms = Some(node.now_ms + POLL_INTERVAL_MS);
         for reader in std::mem::take(&mut self.changed) {
             self.publish(node, &reader);
         }
@@ -186,7 +191,7 @@ impl Behavior for UseService {
             let is_waiting = self.outboxes.get(&peer).is_some_and(|all| !all.is_empty());
             if node.is_peer(&peer) && (is_primary || is_waiting) {
                 let key = format!("{peer}>{}", node.id);
-                Self::call(node, json!({"type": "read", "key": key}));
+                Self::call_service(node, json!({"type": "read", "key": key}));
             }
         }
     }

@@ -15,21 +15,24 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use workloads::variant::Variant;
 
-use super::Config;
+use super::WrapperConfig;
 use super::node::{Behavior, Node};
 
 /// Size of one read. It exceeds the buffer of `Stdin`, so no input stays hidden from `poll`.
 const READ_BYTES: usize = 64 * 1024;
 
-/// Runs a program as a variant, and returns its exit code (128 + N after signal N). A variant that
-/// changes no message replaces this process with the program.
+/// Runs a program as a variant, and returns its exit code (128 + N after signal N).
+///
+/// If the variant does not change messages, this function replaces the current process with the
+/// program and returns only on error.
 ///
 /// # Errors
-/// If the program cannot be started, or a pipe fails.
-pub fn run(config: &Config, bin: &Path, args: &[String]) -> io::Result<i32> {
+///
+/// Fails if the program cannot be started, or on an I/O error on a pipe.
+pub fn run(config: &WrapperConfig, bin: &Path, args: &[String]) -> io::Result<i32> {
     let mut command = Command::new(bin);
     command.args(args);
-    let Some(mut behavior) = config.behavior() else {
+    let Some(mut behavior) = config.build_behavior() else {
         match config.variant {
             Variant::ForgetOnRestart => use_empty_directory(&mut command)?,
             _ => thread::sleep(Duration::from_millis(config.delay_ms)),
@@ -63,7 +66,7 @@ fn use_empty_directory(command: &mut Command) -> io::Result<()> {
     Ok(())
 }
 
-/// Relays until the program has closed its output and the delayed messages are sent.
+/// Relays messages until the program closes its output, then flushes any delayed messages.
 fn relay(
     behavior: &mut dyn Behavior,
     players: &[String],
@@ -72,7 +75,10 @@ fn relay(
 ) -> io::Result<()> {
     let (started, mut node) = (Instant::now(), Node::default());
     node.players = players.to_vec();
-    let (mut network, mut program) = (Lines::new(io::stdin()), Lines::new(program_output));
+    let (mut network, mut program) = (
+        LineReader::new(io::stdin()),
+        LineReader::new(program_output),
+    );
     let mut program_input = Some(program_input);
     while program.is_open {
         let blocked = program_input
@@ -82,7 +88,7 @@ fn relay(
             .deadline_ms()
             .map(|ms| ms.saturating_sub(node.now_ms));
         let fds = [network.fd(), program.fd(), blocked.map(AsFd::as_fd)];
-        let [has_input, has_output, _] = wait(fds, timeout_ms)?;
+        let [has_input, has_output, _] = poll_fds(fds, timeout_ms)?;
         node.now_ms = started.elapsed().as_millis() as u64;
         if has_input {
             network.read(|line| node.on_input(behavior, line))?;
@@ -109,7 +115,7 @@ fn relay(
             program_input = None;
         }
     }
-    // Fires every deadline at once.
+    // Advance the clock past every deadline to flush the delayed messages.
     node.now_ms = u64::MAX / 2;
     behavior.on_timer(&mut node);
     write_to_network(&mut node)
@@ -122,7 +128,7 @@ fn write_to_network(node: &mut Node) -> io::Result<()> {
 }
 
 /// Waits until one of the first two descriptors is readable, or the third one is writable.
-fn wait(fds: [Option<BorrowedFd<'_>>; 3], timeout_ms: Option<u64>) -> io::Result<[bool; 3]> {
+fn poll_fds(fds: [Option<BorrowedFd<'_>>; 3], timeout_ms: Option<u64>) -> io::Result<[bool; 3]> {
     let flags = [PollFlags::POLLIN, PollFlags::POLLIN, PollFlags::POLLOUT];
     let polled = fds.iter().zip(flags);
     let mut polled: Vec<_> = polled
@@ -138,15 +144,15 @@ fn wait(fds: [Option<BorrowedFd<'_>>; 3], timeout_ms: Option<u64>) -> io::Result
 }
 
 /// A pipe that is read line by line.
-struct Lines<R> {
+struct LineReader<R> {
     pipe: R,
     buffer: Vec<u8>,
-    /// The start of a line whose end has not arrived.
+    /// The incomplete last line of the data read so far.
     partial: Vec<u8>,
     is_open: bool,
 }
 
-impl<R: Read + AsFd> Lines<R> {
+impl<R: Read + AsFd> LineReader<R> {
     fn new(pipe: R) -> Self {
         Self {
             pipe,

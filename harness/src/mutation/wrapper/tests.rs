@@ -1,9 +1,9 @@
-//! The state machines of the variants, without processes.
+//! Unit tests for the variants' state machines. No processes are started.
 
 use serde_json::{Value, json};
 use workloads::variant::Variant;
 
-use super::Config;
+use super::WrapperConfig;
 use super::node::{Behavior, Node};
 
 /// A variant on one of the nodes n0 and n1, after `init`.
@@ -12,7 +12,7 @@ struct Wrapper {
     node: Node,
 }
 
-fn take(buffer: &mut Vec<u8>) -> Vec<Value> {
+fn drain_messages(buffer: &mut Vec<u8>) -> Vec<Value> {
     let bytes = std::mem::take(buffer);
     let values = serde_json::Deserializer::from_slice(&bytes).into_iter();
     values.map(Result::unwrap).collect()
@@ -20,14 +20,14 @@ fn take(buffer: &mut Vec<u8>) -> Vec<Value> {
 
 impl Wrapper {
     fn new(variant: Variant, id: &str) -> Self {
-        let config = Config {
+        let config = WrapperConfig {
             variant,
             requests: vec!["op".to_owned()],
             players: Vec::new(),
             delay_ms: 100,
         };
         let mut wrapper = Self {
-            behavior: config.behavior().unwrap(),
+            behavior: config.build_behavior().unwrap(),
             node: Node::default(),
         };
         let init = json!({"type": "init", "msg_id": 1, "node_id": id, "node_ids": ["n0", "n1"]});
@@ -35,11 +35,11 @@ impl Wrapper {
         wrapper
     }
 
-    /// Returns the messages that reach the program.
+    /// Feeds in a message from the network, and returns the messages that reach the program.
     fn input(&mut self, src: &str, body: &Value) -> Vec<Value> {
         let line = json!({"src": src, "dest": self.node.id, "body": body}).to_string();
         self.node.on_input(self.behavior.as_mut(), line.as_bytes());
-        take(&mut self.node.to_program)
+        drain_messages(&mut self.node.to_program)
     }
 
     fn output(&mut self, dest: &str, body: &Value) {
@@ -48,15 +48,15 @@ impl Wrapper {
     }
 
     /// Advances the clock, and returns the messages sent since the last call.
-    fn sent_by(&mut self, now_ms: u64) -> Vec<Value> {
+    fn advance_to(&mut self, now_ms: u64) -> Vec<Value> {
         self.node.now_ms = now_ms;
         self.behavior.on_timer(&mut self.node);
-        take(&mut self.node.to_network)
+        drain_messages(&mut self.node.to_network)
     }
 }
 
 /// Sends requests 1 to 7 to a program that counts them, and returns a field of each response.
-fn responses(variant: Variant, key: impl Fn(u64) -> u64, field: &str) -> Value {
+fn response_fields(variant: Variant, key: impl Fn(u64) -> u64, field: &str) -> Value {
     let (mut wrapper, mut count) = (Wrapper::new(variant, "n0"), 0);
     let mut all = Vec::new();
     for id in 1..=7 {
@@ -66,7 +66,7 @@ fn responses(variant: Variant, key: impl Fn(u64) -> u64, field: &str) -> Value {
             let body = json!({"type": "op_ok", "in_reply_to": id, "key": key(id), "n": count});
             wrapper.output("c1", &body);
         }
-        let [response] = wrapper.sent_by(0).try_into().unwrap();
+        let [response] = wrapper.advance_to(0).try_into().unwrap();
         assert_eq!(response["body"]["in_reply_to"], id);
         all.push(response["body"][field].clone());
     }
@@ -74,14 +74,14 @@ fn responses(variant: Variant, key: impl Fn(u64) -> u64, field: &str) -> Value {
 }
 
 #[test]
-fn request_variants_start_after_the_warm_up() {
-    let codes = responses(Variant::RefuseRequests, |_| 0, "code");
+fn request_variants_start_after_warm_up() {
+    let codes = response_fields(Variant::RefuseRequests, |_| 0, "code");
     assert_eq!(codes, json!([null, null, 11, 11, 11, null, 11]));
-    let counts = responses(Variant::DropUpdates, |id| id, "n");
+    let counts = response_fields(Variant::DropUpdates, |id| id, "n");
     assert_eq!(counts, json!([1, 2, 2, 3, 4, 4, 5]));
-    let keys = responses(Variant::DropUpdates, |id| id, "key");
+    let keys = response_fields(Variant::DropUpdates, |id| id, "key");
     assert_eq!(keys, json!([1, 2, 3, 4, 5, 6, 7]));
-    let counts = responses(Variant::StaleReads, |id| id % 3, "n");
+    let counts = response_fields(Variant::StaleReads, |id| id % 3, "n");
     assert_eq!(counts, json!([1, 2, 3, 1, 2, 3, 1]));
 }
 
@@ -106,7 +106,7 @@ fn traffic_variants_change_only_their_destinations() {
             wrapper.output(dest, &json!({}));
         }
         let actual = [60, 100, 160].map(|now_ms| {
-            let sent = wrapper.sent_by(now_ms);
+            let sent = wrapper.advance_to(now_ms);
             let dests = sent.iter().map(|one| one["dest"].as_str().unwrap());
             dests.collect::<Vec<_>>().join(" ")
         });
@@ -115,28 +115,28 @@ fn traffic_variants_change_only_their_destinations() {
 }
 
 #[test]
-fn the_receiving_program_never_sees_the_extra_field() {
+fn extra_field_is_stripped_before_delivery() {
     let (mut wrapper, body) = (Wrapper::new(Variant::ExtraFields, "n0"), json!({"a": 1}));
     wrapper.output("n1", &body);
-    let sent = wrapper.sent_by(0)[0]["body"].clone();
+    let sent = wrapper.advance_to(0)[0]["body"].clone();
     assert_ne!(sent, body);
     assert_eq!(wrapper.input("n1", &sent)[0]["body"], body);
 }
 
 #[test]
-fn a_duplicated_forward_is_executed_and_answered_once() {
+fn duplicate_forward_is_handled_once() {
     let [mut primary, mut other] = ["n0", "n1"].map(|id| Wrapper::new(Variant::SingleNode, id));
     let request = json!({"type": "op", "msg_id": 5});
     assert!(other.input("c2", &request).is_empty());
-    let forward = other.sent_by(0)[0]["body"].clone();
+    let forward = other.advance_to(0)[0]["body"].clone();
     assert_eq!(primary.input("n1", &forward)[0]["body"], request);
     assert!(primary.input("n1", &forward).is_empty());
 
     let response = json!({"type": "op_ok", "in_reply_to": 5});
     primary.output("c2", &response);
-    let forward = primary.sent_by(0)[0]["body"].clone();
+    let forward = primary.advance_to(0)[0]["body"].clone();
     other.input("n0", &forward);
     other.input("n0", &forward);
     let expected = json!({"src": "n1", "dest": "c2", "body": response});
-    assert_eq!(other.sent_by(0), [expected]);
+    assert_eq!(other.advance_to(0), [expected]);
 }

@@ -11,7 +11,8 @@ use super::node::{Behavior, Node};
 /// The field that `ExtraFields` adds.
 const EXTRA_FIELD: &str = "x_debug";
 
-/// Drops all messages from the last node to its peers. A retry or a relay cannot repair that.
+/// A variant that drops all messages from the last node to its peers, so that neither retries nor
+/// relaying can recover them.
 pub(super) struct DropPeerMessages;
 
 impl Behavior for DropPeerMessages {
@@ -22,7 +23,7 @@ impl Behavior for DropPeerMessages {
     }
 }
 
-/// Sends every message to a peer twice.
+/// A variant that sends every peer message twice.
 pub(super) struct DuplicatePeerMessages;
 
 impl Behavior for DuplicatePeerMessages {
@@ -34,34 +35,36 @@ impl Behavior for DuplicatePeerMessages {
     }
 }
 
-/// Adds a field to outgoing messages, and removes it before the receiving program sees it.
+/// A variant that adds a field to outgoing messages, and removes it before the receiving program
+/// sees it.
 pub(super) struct ExtraFields;
 
 impl Behavior for ExtraFields {
     fn on_input(&mut self, node: &mut Node, mut message: Message) {
         if message.body().get(EXTRA_FIELD).is_some() {
-            message = message.edited(|body| _ = body.remove(EXTRA_FIELD));
+            message = message.map_body(|body| _ = body.remove(EXTRA_FIELD));
         }
         node.deliver(&message);
     }
 
     fn on_output(&mut self, node: &mut Node, mut message: Message) {
-        if Service::at(message.dest()).is_none() {
-            message = message.edited(|body| _ = body.insert(EXTRA_FIELD.into(), "extra".into()));
+        if Service::from_address(message.dest()).is_none() {
+            message = message.map_body(|body| _ = body.insert(EXTRA_FIELD.into(), "extra".into()));
         }
         node.send(&message);
     }
 }
 
-/// Holds back messages to peers or to clients, and keeps them in order.
-pub(super) struct Delay {
+/// A variant that delays messages to peers or to clients without reordering them.
+pub(super) struct DelayMessages {
     variant: Variant,
     delay_ms: u64,
     /// The messages with their deadlines, which never decrease.
     queue: VecDeque<(u64, Message)>,
 }
 
-impl Delay {
+impl DelayMessages {
+    /// Creates the state machine for `SlowPeerMessages`, `BatchPeerMessages` or `SlowResponses`.
     pub(super) fn new(variant: Variant, delay_ms: u64) -> Self {
         Self {
             variant,
@@ -71,7 +74,7 @@ impl Delay {
     }
 }
 
-impl Behavior for Delay {
+impl Behavior for DelayMessages {
     fn on_output(&mut self, node: &mut Node, message: Message) {
         let is_delayed = match self.variant {
             Variant::SlowResponses => node.is_client(message.dest()),

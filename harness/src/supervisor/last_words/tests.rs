@@ -1,14 +1,14 @@
-//! Stderr output as the languages print it.
+//! Tests that parse the stderr output of crashes in each supported language.
 
 use super::*;
 
 fn parse(stderr: &str) -> String {
     let lines: Vec<String> = stderr.lines().map(str::to_owned).collect();
-    LastWords::of(&lines).map_or(String::new(), |words| words.to_string())
+    CrashInfo::from_stderr(&lines).map_or(String::new(), |crash| crash.to_string())
 }
 
 #[test]
-fn python_names_the_innermost_line_of_the_program() {
+fn python_reports_innermost_user_frame() {
     let raised = r#"starting
 Traceback (most recent call last):
   File "/home/ada/node.py", line 12, in <module>
@@ -38,15 +38,18 @@ json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0)"#;
 RuntimeError: cannot handle"#
     );
     assert_eq!(parse(&chained), "RuntimeError: cannot handle in node.py:9");
-    let unreadable = r#"  File "/home/ada/node.py", line 8
+    let syntax_error = r#"  File "/home/ada/node.py", line 8
     def __init__(self)
                       ^
 SyntaxError: expected ':'"#;
-    assert_eq!(parse(unreadable), "SyntaxError: expected ':' in node.py:8");
+    assert_eq!(
+        parse(syntax_error),
+        "SyntaxError: expected ':' in node.py:8"
+    );
 }
 
 #[test]
-fn javascript_names_the_error_and_not_its_own_version() {
+fn javascript_reports_error_and_ignores_version_line() {
     let thrown = r"/home/ada/node.js:1
 function handle(m) { return m.body.foo.bar }
                                        ^
@@ -61,7 +64,7 @@ Node.js v20.20.2";
         parse(thrown),
         "TypeError: Cannot read properties of undefined (reading 'bar') in node.js:1"
     );
-    let unreadable = r"/home/ada/node.js:3
+    let syntax_error = r"/home/ada/node.js:3
 
 
 
@@ -71,7 +74,7 @@ SyntaxError: Unexpected end of input
 
 Node.js v20.20.2";
     assert_eq!(
-        parse(unreadable),
+        parse(syntax_error),
         "SyntaxError: Unexpected end of input in node.js:3"
     );
     let missing = r"node:internal/modules/cjs/loader:1210
@@ -96,7 +99,7 @@ Node.js v20.20.2";
 }
 
 #[test]
-fn go_names_the_line_that_panicked() {
+fn go_reports_panic_location() {
     let panicked = "starting
 panic: assignment to entry in nil map
 
@@ -127,7 +130,7 @@ main.(*Node).read(0x0)
 }
 
 #[test]
-fn java_names_the_first_cause() {
+fn java_reports_root_cause() {
     let thrown = "ready
 Exception in thread \"main\" java.lang.NullPointerException: Cannot invoke \"x()\" because it is null
 \tat java.base/java.util.Objects.requireNonNull(Objects.java:233)
@@ -152,7 +155,7 @@ Caused by: java.lang.IllegalStateException: no key
 }
 
 #[test]
-fn other_languages_are_understood_as_far_as_they_go() {
+fn parses_ruby_rust_and_csharp_errors() {
     let ruby = "node.rb:5:in `f': undefined method `foo' for nil:NilClass (NoMethodError)\n\
                 \tfrom node.rb:9:in `<main>'";
     assert_eq!(
@@ -176,24 +179,27 @@ fn other_languages_are_understood_as_far_as_they_go() {
 }
 
 #[test]
-fn an_exit_is_described_by_its_error_or_by_stderr() {
-    let end = |status, stderr: &[&str]| {
+fn exit_summary_uses_error_or_last_stderr_line() {
+    let summarize = |status, stderr: &[&str]| {
         let lines: Vec<String> = stderr.iter().map(|&line| line.to_owned()).collect();
-        End::of(status, &lines)
+        ExitSummary::new(status, &lines)
     };
     let failed = ExitStatus::Code(1);
-    let unknown = end(failed, &["starting", "config is missing", ""]);
+    let unknown = summarize(failed, &["starting", "config is missing", ""]);
     assert_eq!(
-        unknown.how,
+        unknown.description,
         "exit code 1, and at the end of its stderr `config is missing`"
     );
     assert_eq!(
-        end(failed, &[]).how,
+        summarize(failed, &[]).description,
         "exit code 1, and nothing on its stderr"
     );
-    let known = end(failed, &["  File \"node.py\", line 8", "SyntaxError: no"]);
-    assert_eq!(known.how, "exit code 1");
+    let known = summarize(failed, &["  File \"node.py\", line 8", "SyntaxError: no"]);
+    assert_eq!(known.description, "exit code 1");
     assert_eq!(known.error.as_deref(), Some("SyntaxError: no in node.py:8"));
-    let well = end(ExitStatus::Code(0), &["handled 17 messages"]);
-    assert_eq!((well.how.as_str(), well.error), ("exit code 0", None));
+    let success = summarize(ExitStatus::Code(0), &["handled 17 messages"]);
+    assert_eq!(
+        (success.description.as_str(), success.error),
+        ("exit code 0", None)
+    );
 }

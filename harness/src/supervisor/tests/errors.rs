@@ -1,8 +1,8 @@
-//! Programs that cannot be started.
+//! Tests for programs that cannot be started.
 
 use super::*;
 
-/// The error of starting `bin` in `dir`, and its hint.
+/// Tries to start `bin` in `dir`, and returns the error and its hint.
 async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String) {
     let (sender, mut events) = mpsc::channel(64);
     let nodes = dir.join("nodes");
@@ -10,7 +10,7 @@ async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String
         &program(bin),
         &nodes,
         &["n0".into()],
-        Limits::default(),
+        NodeLimits::default(),
         sender,
     )
     .unwrap();
@@ -19,13 +19,13 @@ async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String
     let NodeEventKind::StartFailed(error) = event.kind else {
         panic!("{event:?}")
     };
-    assert_eq!(supervisor.lifecycle(0), Some(Lifecycle::Exited));
+    assert_eq!(supervisor.lifecycle(0), Some(ProcessState::Exited));
     let hint = error.hint().unwrap_or_default();
     (error, hint)
 }
 
 #[tokio::test]
-async fn a_missing_file_names_those_beside_it() {
+async fn missing_file_suggests_similar_names() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("node.py"), "").unwrap();
     fs::write(dir.path().join("unrelated"), "").unwrap();
@@ -39,7 +39,7 @@ async fn a_missing_file_names_those_beside_it() {
 }
 
 #[tokio::test]
-async fn a_name_that_is_not_in_path() {
+async fn reports_name_not_in_path() {
     let dir = tempfile::tempdir().unwrap();
     let (error, hint) = start_error(dir.path(), "no-such-node").await;
     assert_eq!(
@@ -53,7 +53,7 @@ async fn a_name_that_is_not_in_path() {
 }
 
 #[tokio::test]
-async fn a_directory() {
+async fn rejects_directory() {
     let dir = tempfile::tempdir().unwrap();
     let (error, _) = start_error(dir.path(), dir.path()).await;
     assert_eq!(
@@ -65,7 +65,7 @@ async fn a_directory() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_not_executable() {
+async fn rejects_non_executable_file() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node.py");
     fs::write(&file, "#!/usr/bin/env python3\n").unwrap();
@@ -75,17 +75,17 @@ async fn a_file_that_is_not_executable() {
 }
 
 #[tokio::test]
-async fn a_first_line_with_a_spelling_mistake() {
+async fn reports_misspelled_interpreter() {
     let dir = tempfile::tempdir().unwrap();
     for (line, name) in [
         ("#!/usr/bin/env pyhton", "pyhton"),
         ("#!/bin/pyhton3 -u", "/bin/pyhton3"),
     ] {
-        let file = script(dir.path(), "node.py", &format!("{line}\nprint(1)\n"));
+        let file = write_script(dir.path(), "node.py", &format!("{line}\nprint(1)\n"));
         let (error, hint) = start_error(dir.path(), &file).await;
         assert_eq!(
             error,
-            StartError::NoInterpreter {
+            StartError::MissingInterpreter {
                 file,
                 interpreter: name.into()
             }
@@ -95,20 +95,20 @@ async fn a_first_line_with_a_spelling_mistake() {
 }
 
 #[tokio::test]
-async fn line_ends_of_windows() {
+async fn reports_crlf_line_endings() {
     let dir = tempfile::tempdir().unwrap();
-    let file = script(
+    let file = write_script(
         dir.path(),
         "node.py",
         "#!/usr/bin/env python3\r\nprint(1)\r\n",
     );
     let (error, hint) = start_error(dir.path(), &file).await;
-    assert_eq!(error, StartError::WindowsLineEnds { file });
+    assert_eq!(error, StartError::CrlfLineEndings { file });
     assert!(hint.starts_with("sed -i 's/\\r$//' /"), "{hint}");
 }
 
 #[tokio::test]
-async fn a_script_without_a_first_line_that_names_its_interpreter() {
+async fn suggests_missing_shebang() {
     let dir = tempfile::tempdir().unwrap();
     let table = [
         ("node.py", "#!/usr/bin/env python3"),
@@ -116,27 +116,27 @@ async fn a_script_without_a_first_line_that_names_its_interpreter() {
         ("node.rb", "#!/usr/bin/env ruby"),
         ("node.sh", "#!/bin/sh"),
     ];
-    for (name, first_line) in table {
-        let file = script(dir.path(), name, "print(1)\n");
+    for (name, shebang) in table {
+        let file = write_script(dir.path(), name, "print(1)\n");
         let (error, hint) = start_error(dir.path(), &file).await;
         assert_eq!(
             error,
-            StartError::NoFormat {
+            StartError::UnknownFormat {
                 file,
-                first_line: Some(first_line)
+                suggested_shebang: Some(shebang)
             }
         );
         assert_eq!(
             hint,
-            format!("the first line of the file must be: {first_line}")
+            format!("the first line of the file must be: {shebang}")
         );
     }
 }
 
 #[tokio::test]
-async fn a_program_for_another_machine() {
+async fn rejects_unknown_binary_format() {
     let dir = tempfile::tempdir().unwrap();
-    let file = script(
+    let file = write_script(
         dir.path(),
         "node",
         "\u{1}\0\0\0\0 no format that a kernel knows",
@@ -144,9 +144,9 @@ async fn a_program_for_another_machine() {
     let (error, _) = start_error(dir.path(), &file).await;
     assert_eq!(
         error,
-        StartError::NoFormat {
+        StartError::UnknownFormat {
             file,
-            first_line: None
+            suggested_shebang: None
         }
     );
 }

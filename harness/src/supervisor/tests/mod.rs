@@ -1,4 +1,4 @@
-//! The supervisor with real processes.
+//! Tests of the supervisor with real processes.
 
 mod errors;
 mod lines;
@@ -9,7 +9,7 @@ pub(crate) mod skip;
 mod throughput;
 
 use super::*;
-use crate::system::{IS_LINUX, MARK, Process};
+use crate::system::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
 use bytes::Bytes;
 use nix::unistd::Pid;
 use std::fs;
@@ -18,16 +18,17 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 /// A supervisor of one program, with a temporary directory.
-struct Rig {
+struct Fixture {
     dir: TempDir,
     supervisor: Supervisor,
     events: mpsc::Receiver<NodeEvent>,
 }
 
-/// Writes an executable script and returns its path. Another process writes it, because a process
-/// spawned by another test would inherit the open file, and a file that is open for writing cannot
-/// be executed.
-pub(crate) fn script(dir: &Path, name: &str, text: &str) -> PathBuf {
+/// Writes an executable script and returns its path.
+///
+/// A subprocess writes the file. Otherwise a child spawned by a concurrent test could inherit the
+/// writable descriptor, and executing the script would fail with ETXTBSY.
+pub(crate) fn write_script(dir: &Path, name: &str, text: &str) -> PathBuf {
     let path = dir.join(name);
     let mut writer = std::process::Command::new("sh")
         .args(["-c", r#"cat > "$1" && chmod 755 "$1""#, "sh"])
@@ -50,10 +51,10 @@ fn program(bin: impl Into<PathBuf>) -> Program {
     }
 }
 
-impl Rig {
-    fn with_limits(shell: &str, nodes: usize, limits: Limits) -> Self {
+impl Fixture {
+    fn with_limits(shell: &str, nodes: usize, limits: NodeLimits) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let bin = script(dir.path(), "node.sh", &format!("#!/bin/sh\n{shell}\n"));
+        let bin = write_script(dir.path(), "node.sh", &format!("#!/bin/sh\n{shell}\n"));
         let ids: Vec<String> = (0..nodes).map(|n| format!("n{n}")).collect();
         let (sender, events) = mpsc::channel(64);
         let supervisor = Supervisor::new(
@@ -71,9 +72,9 @@ impl Rig {
         }
     }
 
-    /// Starts `nodes` nodes that run a shell script.
-    async fn started(shell: &str, nodes: usize) -> Self {
-        let mut rig = Self::with_limits(shell, nodes, Limits::default());
+    /// Creates a fixture and starts `nodes` nodes that run a shell script.
+    async fn start_nodes(shell: &str, nodes: usize) -> Self {
+        let mut rig = Self::with_limits(shell, nodes, NodeLimits::default());
         for node in 0..nodes {
             rig.start(node).await;
         }
@@ -83,23 +84,23 @@ impl Rig {
     /// Starts a node and returns its process id.
     async fn start(&mut self, node: usize) -> i32 {
         assert!(self.supervisor.start(node));
-        match self.next().await.kind {
+        match self.next_event().await.kind {
             NodeEventKind::Started { pid } => i32::try_from(pid).unwrap(),
             other => panic!("{other:?}"),
         }
     }
 
-    /// The next event. Fails after a minute.
-    async fn next(&mut self) -> NodeEvent {
+    /// Waits for the next event. Panics after one minute.
+    async fn next_event(&mut self) -> NodeEvent {
         let event = tokio::time::timeout(Duration::from_secs(60), self.events.recv()).await;
         event
             .expect("an event within a minute")
             .expect("the channel is open")
     }
 
-    /// The next lines as text.
-    async fn lines(&mut self) -> Vec<String> {
-        match self.next().await.kind {
+    /// Waits for the next batch of lines and returns them as strings.
+    async fn next_lines(&mut self) -> Vec<String> {
+        match self.next_event().await.kind {
             NodeEventKind::Lines(batch) => batch
                 .iter()
                 .map(|line| String::from_utf8_lossy(line).into_owned())
@@ -108,10 +109,10 @@ impl Rig {
         }
     }
 
-    /// Skips lines up to the exit.
-    async fn exit(&mut self) -> Exit {
+    /// Waits for a process to exit, discarding its output.
+    async fn wait_for_exit(&mut self) -> ProcessExit {
         loop {
-            match self.next().await.kind {
+            match self.next_event().await.kind {
                 NodeEventKind::Exited(exit) => return exit,
                 NodeEventKind::Lines(_) | NodeEventKind::PartialLine(_) => {}
                 other => panic!("{other:?}"),
@@ -120,24 +121,27 @@ impl Rig {
     }
 }
 
-/// Polls until there is an answer.
-async fn until<T>(mut question: impl FnMut() -> Option<T>) -> T {
+/// Polls `probe` until it returns a value. Panics after about one minute.
+async fn poll_until<T>(mut probe: impl FnMut() -> Option<T>) -> T {
     for _ in 0..60_000 {
-        if let Some(answer) = question() {
-            return answer;
+        if let Some(value) = probe() {
+            return value;
         }
-        #[expect(clippy::disallowed_methods, reason = "other processes send no events")]
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "other processes can only be polled"
+        )]
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
-    panic!("no answer within a minute");
+    panic!("the condition was not met within a minute");
 }
 
 /// Waits until the process is in one of these states.
-async fn until_state(pid: i32, states: &str) {
+async fn wait_for_state(pid: i32, states: &str) {
     let state = || {
-        Process::read(Pid::from_raw(pid))
-            .expect("the process is there")
+        ProcessInfo::read(Pid::from_raw(pid))
+            .expect("the process exists")
             .state
     };
-    until(|| states.contains(state()).then_some(())).await;
+    poll_until(|| states.contains(state()).then_some(())).await;
 }

@@ -1,12 +1,13 @@
-//! No process stays behind.
+//! Tests that no process outlives its node.
 
 use super::super::process_table::ProcessTable;
 use super::*;
 use nix::unistd::getpid;
 
-/// Prints the ids of three descendants on one line: an ordinary child, a daemon (double fork and a
-/// session of its own), and one that ignores every signal it can. It exits after reading a line.
-const FAMILY: &str = r#"exec python3 -c '
+/// A script that spawns three descendants and prints their pids on one line: an ordinary child, a
+/// daemon (double fork and `setsid`), and a child that ignores termination signals. The script
+/// exits after reading a line.
+const SPAWN_DESCENDANTS: &str = r#"exec python3 -c '
 import os, signal, time
 
 def background(work):
@@ -35,62 +36,63 @@ print(background(rest), background(daemon), background(deaf), flush=True)
 input()
 '"#;
 
-async fn family_of_three(rig: &mut Rig) -> Vec<i32> {
-    let line = rig.lines().await.remove(0);
+async fn read_descendant_pids(rig: &mut Fixture) -> Vec<i32> {
+    let line = rig.next_lines().await.remove(0);
     let pids: Vec<i32> = line.split(' ').map(|pid| pid.parse().unwrap()).collect();
     for pid in &pids {
-        assert!(exists(*pid), "{pid} runs");
+        assert!(exists(*pid), "{pid} should be running");
     }
     pids
 }
 
 fn exists(pid: i32) -> bool {
-    Process::read(Pid::from_raw(pid)).is_some()
+    ProcessInfo::read(Pid::from_raw(pid)).is_some()
 }
 
 #[tokio::test]
-async fn a_kill_takes_daemons_as_well_and_they_are_reaped() {
-    let mut rig = Rig::with_limits(FAMILY, 1, Limits::default());
+async fn kill_also_kills_and_reaps_daemons() {
+    let mut rig = Fixture::with_limits(SPAWN_DESCENDANTS, 1, NodeLimits::default());
     let leader = rig.start(0).await;
-    let mut pids = family_of_three(&mut rig).await;
+    let mut pids = read_descendant_pids(&mut rig).await;
     pids.push(leader);
     assert!(rig.supervisor.kill(0));
-    assert!(rig.exit().await.by_harness);
+    assert!(rig.wait_for_exit().await.killed_by_harness);
     let left: Vec<&i32> = pids.iter().filter(|pid| exists(**pid)).collect();
     assert!(left.is_empty(), "{left:?}");
 }
 
 #[tokio::test]
-async fn a_node_that_ends_takes_its_children_along() {
-    let mut rig = Rig::started("sleep 1000 & setsid sleep 1000 & echo $! ; exit 4", 1).await;
-    let pid = rig.lines().await[0].parse().unwrap();
-    // The children hold stdout open; the exit is reported all the same.
-    assert_eq!(rig.exit().await.status, ExitStatus::Code(4));
+async fn node_exit_kills_children() {
+    let mut rig =
+        Fixture::start_nodes("sleep 1000 & setsid sleep 1000 & echo $! ; exit 4", 1).await;
+    let pid = rig.next_lines().await[0].parse().unwrap();
+    // The exit is reported even though the children hold stdout open.
+    assert_eq!(rig.wait_for_exit().await.status, ExitStatus::Code(4));
     assert!(!exists(pid));
 }
 
 #[tokio::test]
-async fn a_node_that_ends_takes_its_daemons_along() {
-    let mut rig = Rig::started(FAMILY, 1).await;
-    let pids = family_of_three(&mut rig).await;
+async fn node_exit_kills_daemons() {
+    let mut rig = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
+    let pids = read_descendant_pids(&mut rig).await;
     rig.supervisor.send(0, b"end").unwrap();
     assert_eq!(
-        rig.exit().await,
-        Exit {
+        rig.wait_for_exit().await,
+        ProcessExit {
             status: ExitStatus::Code(0),
-            by_harness: false
+            killed_by_harness: false
         }
     );
     assert!(!pids.iter().any(|pid| exists(*pid)));
 }
 
 #[tokio::test]
-async fn one_supervisor_leaves_the_processes_of_another_alone() {
-    let mut ours = Rig::started(FAMILY, 1).await;
-    let mut theirs = Rig::started(FAMILY, 1).await;
+async fn shutdown_spares_other_supervisors_processes() {
+    let mut ours = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
+    let mut theirs = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
     let (ours_pids, theirs_pids) = (
-        family_of_three(&mut ours).await,
-        family_of_three(&mut theirs).await,
+        read_descendant_pids(&mut ours).await,
+        read_descendant_pids(&mut theirs).await,
     );
     ours.supervisor.shutdown().await;
     assert!(!ours_pids.iter().any(|pid| exists(*pid)));
@@ -101,42 +103,42 @@ async fn one_supervisor_leaves_the_processes_of_another_alone() {
 
 #[tokio::test]
 async fn shutdown_needs_no_receiver() {
-    let mut rig = Rig::with_limits("exec yes", 5, Limits::default());
+    let mut rig = Fixture::with_limits("exec yes", 5, NodeLimits::default());
     for node in 0..5 {
         assert!(rig.supervisor.start(node));
     }
-    while (0..5).any(|node| rig.supervisor.lifecycle(node) != Some(Lifecycle::Running)) {
+    while (0..5).any(|node| rig.supervisor.lifecycle(node) != Some(ProcessState::Running)) {
         tokio::task::yield_now().await;
     }
     assert_eq!(
-        children_with_mark(&rig.supervisor.setting.token).len(),
+        children_with_marker(&rig.supervisor.shared.token).len(),
         1,
         "n0 is found"
     );
     rig.supervisor.shutdown().await;
-    let leaders = children_with_mark(&rig.supervisor.setting.token);
+    let leaders = children_with_marker(&rig.supervisor.shared.token);
     assert_eq!(leaders, []);
 }
 
 #[tokio::test]
-async fn dropping_the_supervisor_kills() {
-    let mut rig = Rig::started(FAMILY, 1).await;
-    let pids = family_of_three(&mut rig).await;
+async fn dropping_supervisor_kills_processes() {
+    let mut rig = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
+    let pids = read_descendant_pids(&mut rig).await;
     drop(rig);
     let left: Vec<&i32> = pids.iter().filter(|pid| exists(**pid)).collect();
     assert!(left.is_empty(), "{left:?}");
 }
 
 #[test]
-fn a_runtime_that_goes_away_takes_the_processes_along() {
+fn dropping_runtime_kills_processes() {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
     let (rig, leader, pids) = runtime.block_on(async {
-        let mut rig = Rig::with_limits(FAMILY, 1, Limits::default());
+        let mut rig = Fixture::with_limits(SPAWN_DESCENDANTS, 1, NodeLimits::default());
         let leader = rig.start(0).await;
-        let pids = family_of_three(&mut rig).await;
+        let pids = read_descendant_pids(&mut rig).await;
         (rig, leader, pids)
     });
     drop(runtime);
@@ -144,25 +146,25 @@ fn a_runtime_that_goes_away_takes_the_processes_along() {
     drop(rig);
 }
 
-/// This test runs itself in a second process, the victim.
+/// Runs this same test in a subprocess, kills that subprocess, and checks that its node dies too.
 #[test]
 fn a_harness_that_is_killed_takes_its_nodes_along() {
     const VICTIM: &str = "SPLITBRAIN_TEST_VICTIM";
     if !IS_LINUX {
-        return skip::note("only Linux has a signal at the death of a parent");
+        return skip::report("only Linux has a signal at the death of a parent");
     }
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
     if let Some(file) = std::env::var_os(VICTIM) {
-        // A node that ignores the end of its stdin.
+        // The node ignores EOF on stdin.
         let shell = format!(
             "echo $$ > {0}.new; mv {0}.new {0}; exec sleep 1000",
             file.display()
         );
         runtime.block_on(async {
-            let _rig = Rig::started(&shell, 1).await;
+            let _rig = Fixture::start_nodes(&shell, 1).await;
             std::future::pending::<()>().await;
         });
     }
@@ -175,20 +177,21 @@ fn a_harness_that_is_killed_takes_its_nodes_along() {
         .stdout(std::process::Stdio::null())
         .spawn()
         .unwrap();
-    let node = runtime.block_on(until(|| fs::read_to_string(&file).ok()));
+    let node = runtime.block_on(poll_until(|| fs::read_to_string(&file).ok()));
     let node: i32 = node.trim().parse().unwrap();
     assert!(exists(node));
     victim.kill().unwrap();
     victim.wait().unwrap();
     // The process that adopts the node may be slow to reap it.
-    let is_dead = || Process::read(Pid::from_raw(node)).is_none_or(|node| node.state == 'Z');
-    runtime.block_on(until(|| is_dead().then_some(())));
+    let is_dead = || ProcessInfo::read(Pid::from_raw(node)).is_none_or(|node| node.state == 'Z');
+    runtime.block_on(poll_until(|| is_dead().then_some(())));
 }
 
-/// Children of this process that carry the token of a supervisor.
-fn children_with_mark(token: &str) -> Vec<Process> {
+/// Returns the children of this process that have the marker of node `n0` of the supervisor with
+/// this token.
+fn children_with_marker(token: &str) -> Vec<ProcessInfo> {
     let table = ProcessTable::read();
-    let mark = format!("{MARK}={token}/n0");
+    let marker = format!("{MARKER_ENV_VAR}={token}/n0");
     let children = table.children(getpid()).iter().copied();
-    children.filter(|child| child.has_mark(&mark)).collect()
+    children.filter(|child| child.has_marker(&marker)).collect()
 }

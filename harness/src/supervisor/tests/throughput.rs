@@ -1,4 +1,4 @@
-//! Many nodes at once.
+//! A throughput test with many nodes.
 
 use super::*;
 
@@ -6,7 +6,7 @@ use super::*;
 async fn twenty_five_nodes_echo_sixty_thousand_lines() {
     const NODES: usize = 25;
     const LINES: usize = 60_000;
-    let mut rig = Rig::with_limits("exec cat", NODES, Limits::default());
+    let mut rig = Fixture::with_limits("exec cat", NODES, NodeLimits::default());
     for node in 0..NODES {
         assert!(rig.supervisor.start(node));
     }
@@ -18,7 +18,7 @@ async fn twenty_five_nodes_echo_sixty_thousand_lines() {
     }
     let (mut lines, mut batches) = (0, 0);
     while lines < LINES {
-        match rig.next().await.kind {
+        match rig.next_event().await.kind {
             NodeEventKind::Lines(batch) => {
                 lines += batch.iter().count();
                 batches += 1;

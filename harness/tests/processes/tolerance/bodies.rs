@@ -1,11 +1,13 @@
-//! Messages between nodes are the nodes' own business: every body arrives as it was sent.
+//! Checks that message bodies are delivered between nodes unchanged.
 
-use crate::program::{Program, python, python_file};
-use crate::run::{Outcome, Run};
+use crate::program::{Program, python_node, python_script};
+use crate::run::{RunBuilder, RunOutput};
 
-/// A node whose n0 writes `BODIES`, each in a message to n1, when it gets its first request, and
-/// answers that one when n1 has them all; n1 keeps every line of n0 in the file `received`.
-fn sender(bodies: &str) -> Option<Program> {
+/// Creates a node that relays test bodies. `bodies` is Python code that defines `BODIES`.
+///
+/// On its first request, n0 sends each body to n1, and it responds once n1 has received them all.
+/// n1 appends every line from n0 to the file `received`.
+fn relay_node(bodies: &str) -> Option<Program> {
     let text = format!(
         r#"
 import json, sys
@@ -41,18 +43,18 @@ for line in sys.stdin.buffer:
         reply(m, "echo_ok", echo=body["echo"])
 "#
     );
-    python_file("node.py", &text)
+    python_script("node.py", &text)
 }
 
-/// A run that gives slow machines the time to carry all of them.
-fn run(node: &Program) -> Outcome {
-    let run = Run::echo(node).with("--node-count", "2");
-    run.with("--timeout", "30000").done()
+/// Runs two nodes with a timeout that is long enough for slow machines.
+fn run(node: &Program) -> RunOutput {
+    let run = RunBuilder::echo(node).flag("--node-count", "2");
+    run.flag("--timeout", "30000").output()
 }
 
-/// The bodies that n1 received, byte for byte.
-fn received(outcome: &Outcome) -> Vec<Vec<u8>> {
-    let file = outcome.node_file("n1", "received").unwrap_or_default();
+/// Returns the exact bytes of the bodies that n1 received.
+fn received_bodies(outcome: &RunOutput) -> Vec<Vec<u8>> {
+    let file = outcome.read_node_file("n1", "received").unwrap_or_default();
     let lines = file.split(|byte| *byte == b'\n').filter(|l| !l.is_empty());
     let body = |line: &[u8]| {
         let text = std::str::from_utf8(line).expect("text");
@@ -62,7 +64,7 @@ fn received(outcome: &Outcome) -> Vec<Vec<u8>> {
     lines.map(body).collect()
 }
 
-const ODD: &[&str] = &[
+const UNUSUAL_BODIES: &[&str] = &[
     "{}",
     r#"{"type":"gossip","msg_id":"one"}"#,
     r#"{"type":"gossip","msg_id":1}"#,
@@ -80,35 +82,46 @@ const ODD: &[&str] = &[
 ];
 
 #[test]
-fn odd_bodies_pass_between_nodes_byte_for_byte() {
-    let literals: Vec<String> = ODD.iter().map(|body| python_bytes(body)).collect();
+fn unusual_bodies_are_delivered_unchanged() {
+    let literals: Vec<String> = UNUSUAL_BODIES
+        .iter()
+        .map(|body| python_bytes(body))
+        .collect();
     let deep = r#"b'{"d":' + b'[' * 500 + b']' * 500 + b'}'"#;
     let bodies = format!("BODIES = [{}, {deep}]", literals.join(", "));
-    let Some(node) = sender(&bodies) else { return };
+    let Some(node) = relay_node(&bodies) else {
+        return;
+    };
     let outcome = run(&node);
-    outcome.assert_valid().assert_others_judged();
-    let received: Vec<String> = received(&outcome)
+    outcome.assert_valid().assert_echo_check_passed();
+    let received: Vec<String> = received_bodies(&outcome)
         .into_iter()
         .map(|body| String::from_utf8(body).expect("text"))
         .collect();
     let deep = format!(r#"{{"d":{}{}}}"#, "[".repeat(500), "]".repeat(500));
-    let expected: Vec<&str> = ODD.iter().copied().chain([deep.as_str()]).collect();
+    let expected: Vec<&str> = UNUSUAL_BODIES
+        .iter()
+        .copied()
+        .chain([deep.as_str()])
+        .collect();
     assert_eq!(received, expected);
 }
 
-/// The bytes of a text as Python writes them.
+/// Formats `text` as a Python bytes literal.
 fn python_bytes(text: &str) -> String {
     let escaped: String = text.bytes().map(|byte| format!("\\x{byte:02x}")).collect();
     format!("b'{escaped}'")
 }
 
 #[test]
-fn lines_of_five_megabytes_pass_whole() {
+fn five_megabyte_messages_are_delivered_intact() {
     let bodies = r#"BODIES = [b'{"x":"' + b'%d' % i * (5 << 20) + b'"}' for i in range(4)]"#;
-    let Some(node) = sender(bodies) else { return };
+    let Some(node) = relay_node(bodies) else {
+        return;
+    };
     let outcome = run(&node);
-    outcome.assert_valid().assert_others_judged();
-    let received = received(&outcome);
+    outcome.assert_valid().assert_echo_check_passed();
+    let received = received_bodies(&outcome);
     assert_eq!(received.len(), 4);
     for (i, body) in received.iter().enumerate() {
         let digit = b'0' + u8::try_from(i).expect("a digit");
@@ -118,14 +131,14 @@ fn lines_of_five_megabytes_pass_whole() {
 }
 
 #[test]
-fn an_answer_of_five_megabytes_is_an_answer() {
+fn accepts_five_megabyte_response() {
     let functions = "
 def on(m):
     reply(m, {'type': 'echo_ok', 'echo': m['body']['echo'], 'more': 'x' * (5 << 20)})";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).with("--rate", "20").done();
+    let outcome = RunBuilder::echo(&node).flag("--rate", "20").output();
     outcome.assert_valid();
-    assert!(outcome.ok() > 0);
+    assert!(outcome.ok_count() > 0);
 }

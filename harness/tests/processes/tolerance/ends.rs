@@ -1,70 +1,72 @@
-//! Nodes that leave or fall silent in the middle.
+//! Tests nodes that exit or stop responding during a run.
 
-use crate::program::python;
-use crate::run::Run;
+use crate::program::python_node;
+use crate::run::RunBuilder;
 
 #[test]
-fn a_node_that_exits_in_the_middle_is_blamed_and_the_others_are_judged() {
+fn unexpected_exit_is_reported_and_run_continues() {
     let functions = "
 def on(m):
     if me == 'n2' and count == 3:
         sys.stderr.write('out of ideas\\n')
         sys.exit(3)
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node)
-        .with("--node-count", "3")
-        .with("--time-limit", "1")
-        .done();
-    outcome.assert_invalid().assert_others_judged();
+    let outcome = RunBuilder::echo(&node)
+        .flag("--node-count", "3")
+        .flag("--time-limit", "1")
+        .output();
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n2 exited unexpectedly", "exit code 3", "stderr"];
-    outcome.assert_says("crash", "exited", &parts);
+    outcome.assert_anomaly_contains("crash", "exited", &parts);
     assert_eq!(
         outcome.document["nodes"][2]["stderr_tail"][0],
         "out of ideas"
     );
     let history = std::fs::read_to_string(outcome.dir.join("history.jsonl")).expect("a history");
-    let (_, after_it) = history.split_once(r#""name":"node-"#).expect("its end");
+    let (_, after_exit) = history
+        .split_once(r#""name":"node-"#)
+        .expect("no exit event");
     for other in ["n0", "n1"] {
         assert!(
-            after_it.contains(other),
-            "nothing of {other} after the end of n2: {history}"
+            after_exit.contains(other),
+            "no operations on {other} after n2 exited: {history}"
         );
     }
 }
 
 #[test]
-fn a_node_that_dies_of_a_signal_is_told_by_which() {
+fn crash_report_names_fatal_signal() {
     let functions = "
 def on(m):
     if count == 9:
         os.kill(os.getpid(), signal.SIGSEGV)
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("crash", "exited", &["signal 11 (SIGSEGV)"]);
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
+    outcome.assert_anomaly_contains("crash", "exited", &["signal 11 (SIGSEGV)"]);
 }
 
 #[test]
-fn a_node_that_stops_reading_delays_nobody_else() {
+fn hung_node_does_not_block_others() {
     let functions = "
 def on(m):
     while me == 'n0' and count == 8:
         time.sleep(1000)
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node)
-        .with("--node-count", "2")
-        .with("--timeout", "400")
-        .with("--time-limit", "1")
-        .done();
-    outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("availability", "unavailable", &["echo on n0", "timeout"]);
+    let outcome = RunBuilder::echo(&node)
+        .flag("--node-count", "2")
+        .flag("--timeout", "400")
+        .flag("--time-limit", "1")
+        .output();
+    outcome.assert_invalid().assert_echo_check_passed();
+    outcome.assert_anomaly_contains("availability", "unavailable", &["echo on n0", "timeout"]);
 }

@@ -1,29 +1,31 @@
-//! Everything that can be wrong before a node takes part.
+//! Tests failures during node startup and the `init` handshake.
 
-use crate::program::{Program, python, python_file};
-use crate::run::{Outcome, Run};
+use crate::program::{Program, python_node, python_script};
+use crate::run::{RunBuilder, RunOutput};
 
-/// Reads its input and never says anything that leaves the buffer.
-const SILENT: &str = "#!/bin/sh\nexec cat > /dev/null\n";
+/// A node that discards its input and prints nothing, which looks the same as unflushed output.
+const SILENT_NODE: &str = "#!/bin/sh\nexec cat > /dev/null\n";
 
 #[test]
-fn output_that_is_not_flushed_is_explained_in_the_language_of_the_program() {
+fn flush_hint_matches_program_language() {
     for (name, flush) in [
         ("node.py", "flush=True"),
         ("node.js", "process.exit()"),
         ("main.go", "Flush()"),
         ("node.c", "fflush(stdout)"),
     ] {
-        let node = Program::file(name, SILENT);
-        let outcome = Run::echo(&node).with("--init-timeout", "300").done();
+        let node = Program::from_source(name, SILENT_NODE);
+        let outcome = RunBuilder::echo(&node)
+            .flag("--init-timeout", "300")
+            .output();
         outcome.assert_invalid();
         let parts = ["n0 did not respond to init within 0.3 s", "buffer", flush];
-        outcome.assert_says("progress", "no-init-ok", &parts);
+        outcome.assert_anomaly_contains("progress", "no-init-ok", &parts);
     }
 }
 
 #[test]
-fn a_python_program_that_does_not_flush_is_told_so_and_the_others_are_judged() {
+fn missing_flush_is_reported_and_run_continues() {
     let functions = "
 def write(text):
     sys.stdout.write(text)
@@ -31,28 +33,28 @@ def write(text):
         sys.stdout.flush()
 def on(m):
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = two_nodes(&node).with("--init-timeout", "1500").done();
-    outcome.assert_invalid().assert_others_judged();
+    let outcome = two_node_run(&node).flag("--init-timeout", "1500").output();
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n1 did not respond to init", "flush=True", "--init-timeout"];
-    outcome.assert_says("progress", "no-init-ok", &parts);
+    outcome.assert_anomaly_contains("progress", "no-init-ok", &parts);
 }
 
-fn two_nodes(node: &Program) -> Run<'_> {
-    Run::echo(node).with("--node-count", "2")
+fn two_node_run(node: &Program) -> RunBuilder<'_> {
+    RunBuilder::echo(node).flag("--node-count", "2")
 }
 
 #[test]
-fn a_program_that_exits_at_the_start_shows_its_stderr() {
+fn exit_at_startup_shows_stderr() {
     let text = "import sys\nsys.exit('no module named raft')\n";
-    let Some(node) = python_file("node.py", text) else {
+    let Some(node) = python_script("node.py", text) else {
         return;
     };
-    let outcome = Run::echo(&node).done();
+    let outcome = RunBuilder::echo(&node).output();
     outcome.assert_invalid();
-    outcome.assert_says(
+    outcome.assert_anomaly_contains(
         "crash",
         "exited",
         &["before responding to init", "exit code 1"],
@@ -65,113 +67,116 @@ fn a_program_that_exits_at_the_start_shows_its_stderr() {
     );
 }
 
-/// The run of a program that cannot be started: every node says why.
-fn start_failure(node: &Program, parts: &[&str]) -> Outcome {
-    let outcome = Run::echo(node).done();
+/// Runs a program that cannot start, and asserts that the `start-failed` anomaly contains all
+/// `parts`.
+fn assert_start_fails(node: &Program, parts: &[&str]) -> RunOutput {
+    let outcome = RunBuilder::echo(node).output();
     outcome.assert_invalid();
-    outcome.assert_says("crash", "start-failed", parts);
+    outcome.assert_anomaly_contains("crash", "start-failed", parts);
     outcome
 }
 
 #[test]
-fn a_missing_interpreter_is_named() {
-    let node = Program::file("node.py", "#!/usr/bin/env python9.99\nprint()\n");
-    start_failure(
+fn reports_missing_interpreter() {
+    let node = Program::from_source("node.py", "#!/usr/bin/env python9.99\nprint()\n");
+    assert_start_fails(
         &node,
         &["node.py", "python9.99", "not installed", "first line"],
     );
-    let node = Program::file("node.py", "#!/no/such/python3\nprint()\n");
-    start_failure(&node, &["/no/such/python3"]);
+    let node = Program::from_source("node.py", "#!/no/such/python3\nprint()\n");
+    assert_start_fails(&node, &["/no/such/python3"]);
 }
 
 #[test]
-fn a_script_with_windows_line_ends_is_recognised() {
-    let node = Program::file("node.py", "#!/usr/bin/env python3\r\nprint()\r\n");
-    start_failure(&node, &["Windows", "sed -i"]);
+fn reports_crlf_shebang() {
+    let node = Program::from_source("node.py", "#!/usr/bin/env python3\r\nprint()\r\n");
+    assert_start_fails(&node, &["Windows", "sed -i"]);
 }
 
 #[test]
-fn a_missing_run_bit_comes_with_the_command_that_sets_it() {
-    let node = Program::file("node.sh", SILENT);
+fn non_executable_file_suggests_chmod() {
+    let node = Program::from_source("node.sh", SILENT_NODE);
     node.set_mode(0o644);
-    start_failure(&node, &["is not executable", "chmod +x"]);
+    assert_start_fails(&node, &["is not executable", "chmod +x"]);
 }
 
 #[test]
-fn a_missing_file_comes_with_its_likely_name() {
-    let mut node = Program::file("node.sh", SILENT);
+fn missing_file_suggests_similar_name() {
+    let mut node = Program::from_source("node.sh", SILENT_NODE);
     node.path = node.dir().join("nod.sh");
-    start_failure(&node, &["does not exist", "did you mean", "node.sh"]);
+    assert_start_fails(&node, &["does not exist", "did you mean", "node.sh"]);
 }
 
 #[test]
-fn a_script_without_a_first_line_is_told_which_one_it_needs() {
-    let node = Program::file("node.py", "import sys\n");
-    start_failure(&node, &["node.py", "#!/usr/bin/env python3"]);
+fn missing_shebang_suggests_one() {
+    let node = Program::from_source("node.py", "import sys\n");
+    assert_start_fails(&node, &["node.py", "#!/usr/bin/env python3"]);
 }
 
 #[test]
-fn a_slow_runtime_gets_the_time_it_needs() {
+fn slow_startup_within_init_timeout_passes() {
     let functions = "
 time.sleep(3)
 def on(m): echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).with("--init-timeout", "10000").done();
-    outcome.assert_valid().assert_others_judged();
+    let outcome = RunBuilder::echo(&node)
+        .flag("--init-timeout", "10000")
+        .output();
+    outcome.assert_valid().assert_echo_check_passed();
 }
 
 #[test]
 fn twenty_five_slow_nodes_do_not_starve_each_other() {
-    // Each works for a while before it listens; started all at once they would take as long as all
-    // of them together.
+    // Each node is CPU-bound before it reads `init`. If all started at once, each would take as
+    // long as all of them together.
     let functions = "
 total = sum(i * i for i in range(200_000))
 def on(m): echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node)
-        .with("--node-count", "25")
-        .with("--rate", "200")
-        .done();
-    outcome.assert_valid().assert_others_judged();
+    let outcome = RunBuilder::echo(&node)
+        .flag("--node-count", "25")
+        .flag("--rate", "200")
+        .output();
+    outcome.assert_valid().assert_echo_check_passed();
     let starts = outcome.document["nodes"].as_array().expect("nodes").iter();
     assert_eq!(starts.filter(|node| node["starts"] == 1).count(), 25);
 }
 
 #[test]
-fn an_error_in_answer_to_init_is_quoted_and_the_run_goes_on() {
+fn init_error_is_reported_and_run_continues() {
     let functions = "
 def on_init(m):
     reply(m, {'type': 'error', 'code': 10, 'text': 'what is init?'})
 def on(m):
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["`error`, expected `init_ok`", "what is init?"];
-    outcome.assert_says("progress", "init-refused", &parts);
+    outcome.assert_anomaly_contains("progress", "init-refused", &parts);
 }
 
-/// A node that answers init like this, and echo well.
-fn init_answered_by(answer: &str) -> Option<Program> {
-    python(&format!(
-        "def on_init(m):\n    send(m['src'], {answer})\ndef on(m):\n    echo(m)"
+/// Creates an echo node that responds to `init` with the Python expression `response`.
+fn node_with_init_response(response: &str) -> Option<Program> {
+    python_node(&format!(
+        "def on_init(m):\n    send(m['src'], {response})\ndef on(m):\n    echo(m)"
     ))
 }
 
 #[test]
-fn an_init_ok_without_in_reply_to_is_a_violation_and_the_run_goes_on() {
-    let Some(node) = init_answered_by("{'type': 'init_ok'}") else {
+fn init_ok_without_in_reply_to_is_nonfatal_violation() {
+    let Some(node) = node_with_init_response("{'type': 'init_ok'}") else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says(
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
+    outcome.assert_anomaly_contains(
         "protocol",
         "missing-in-reply-to",
         &["init_ok", "in_reply_to"],
@@ -180,24 +185,26 @@ fn an_init_ok_without_in_reply_to_is_a_violation_and_the_run_goes_on() {
 }
 
 #[test]
-fn an_init_ok_with_the_in_reply_to_of_another_node_is_a_violation_and_the_run_goes_on() {
-    let Some(node) = init_answered_by("{'type': 'init_ok', 'in_reply_to': 1}") else {
+fn init_ok_with_wrong_in_reply_to_is_nonfatal_violation() {
+    let Some(node) = node_with_init_response("{'type': 'init_ok', 'in_reply_to': 1}") else {
         return;
     };
-    let outcome = two_nodes(&node).done();
-    outcome.assert_invalid().assert_others_judged();
+    let outcome = two_node_run(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = [
         "n1 responded to a request that c0 never sent to it",
         "Set in_reply_to to the request's msg_id",
     ];
-    outcome.assert_says("protocol", "reply-to-nobody", &parts);
+    outcome.assert_anomaly_contains("protocol", "reply-to-nobody", &parts);
     assert_eq!(outcome.check("progress")["verdict"], "valid", "{outcome}");
 }
 
 #[test]
-fn a_node_that_never_reads_is_waited_for_no_longer_than_init_may_take() {
-    let node = Program::file("node.sh", "#!/bin/sh\nexec sleep 1000\n");
-    let outcome = Run::echo(&node).with("--init-timeout", "300").done();
+fn node_that_never_reads_hits_init_timeout() {
+    let node = Program::from_source("node.sh", "#!/bin/sh\nexec sleep 1000\n");
+    let outcome = RunBuilder::echo(&node)
+        .flag("--init-timeout", "300")
+        .output();
     outcome.assert_invalid();
-    outcome.assert_says("progress", "no-init-ok", &["n0", "0.3 s"]);
+    outcome.assert_anomaly_contains("progress", "no-init-ok", &["n0", "0.3 s"]);
 }

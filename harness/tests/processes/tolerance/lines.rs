@@ -1,81 +1,85 @@
-//! Lines on stdout that are no messages, or hardly.
+//! Tests lines on stdout that are invalid or unusually formatted messages.
 
-use crate::program::{python, python_file};
-use crate::run::Run;
+use crate::program::{python_node, python_script};
+use crate::run::RunBuilder;
 
 #[test]
 fn logging_on_stdout_is_quoted_with_a_hint() {
-    let Some(node) = python("def on(m): write('got a message\\n'); echo(m)") else {
+    let Some(node) = python_node("def on(m): write('got a message\\n'); echo(m)") else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n0", "got a message", "stderr", "more like this"];
-    outcome.assert_says("protocol", "not-json", &parts);
+    outcome.assert_anomaly_contains("protocol", "not-json", &parts);
 }
 
 #[test]
-fn logging_on_stdout_is_only_noted_when_that_is_asked_for() {
-    let Some(node) = python("def on(m): write('got a message\\n'); echo(m)") else {
+fn logging_on_stdout_is_a_warning_when_lenient() {
+    let Some(node) = python_node("def on(m): write('got a message\\n'); echo(m)") else {
         return;
     };
-    let outcome = Run::echo(&node).bare("--lenient").done();
-    outcome.assert_valid().assert_others_judged();
-    assert!(outcome.noted("stdout-log") >= outcome.ok(), "{outcome}");
+    let outcome = RunBuilder::echo(&node).switch("--lenient").output();
+    outcome.assert_valid().assert_echo_check_passed();
+    assert!(
+        outcome.problem_count("stdout-log") >= outcome.ok_count(),
+        "{outcome}"
+    );
 }
 
 #[test]
-fn a_dict_as_python_prints_it_is_recognised() {
-    let Some(node) = python("def on(m): write(str({'src': me}) + '\\n'); echo(m)") else {
+fn python_dict_repr_suggests_json_dumps() {
+    let Some(node) = python_node("def on(m): write(str({'src': me}) + '\\n'); echo(m)") else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("protocol", "not-json", &["{'src': 'n0'}", "json.dumps"]);
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
+    outcome.assert_anomaly_contains("protocol", "not-json", &["{'src': 'n0'}", "json.dumps"]);
 }
 
 #[test]
-fn two_messages_on_one_line_are_recognised() {
+fn reports_two_messages_on_one_line() {
     let functions = "
 def on(m):
     if count == 1:
         write('{\"src\":\"n0\"}{\"src\":\"n0\"}\\n')
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("protocol", "not-json", &["End each message with a newline"]);
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
+    outcome.assert_anomaly_contains("protocol", "not-json", &["End each message with a newline"]);
 }
 
 #[test]
-fn json_that_is_no_message_says_what_it_lacks() {
-    let Some(node) = python("def on(m): write('{\"src\":\"n0\",\"body\":{}}\\n'); echo(m)") else {
+fn reports_missing_envelope_field() {
+    let Some(node) = python_node("def on(m): write('{\"src\":\"n0\",\"body\":{}}\\n'); echo(m)")
+    else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["`dest` is missing", r#"{"src":"n0","body":{}}"#];
-    outcome.assert_says("protocol", "bad-envelope", &parts);
+    outcome.assert_anomaly_contains("protocol", "bad-envelope", &parts);
 }
 
 #[test]
-fn bytes_that_are_no_text_are_shown_and_counted_against_nobody_else() {
+fn reports_invalid_utf8() {
     let functions = "
 def on(m):
     os.write(1, b'{\"caf\\xe9\":1}\\n')
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("protocol", "not-utf8", &["byte 5", "{\"caf", "UTF-8"]);
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_invalid().assert_echo_check_passed();
+    outcome.assert_anomaly_contains("protocol", "not-utf8", &["byte 5", "{\"caf", "UTF-8"]);
 }
 
 #[test]
-fn empty_lines_and_windows_line_ends_are_no_matter() {
+fn accepts_blank_lines_and_crlf() {
     let functions = r#"
 def write(text):
     sys.stdout.write("\n  \r\n" + text.replace("\n", "\r\n") + "\r\n")
@@ -83,49 +87,49 @@ def write(text):
 
 def on(m):
     echo(m)"#;
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    Run::echo(&node)
-        .done()
+    RunBuilder::echo(&node)
+        .output()
         .assert_valid()
-        .assert_others_judged();
+        .assert_echo_check_passed();
 }
 
 #[test]
-fn a_byte_order_mark_costs_no_message() {
+fn accepts_byte_order_mark_with_warning() {
     let functions = "
 def on_init(m):
     write('\\ufeff')
     reply(m, {'type': 'init_ok'})
 def on(m):
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).done();
-    outcome.assert_valid().assert_others_judged();
-    assert_eq!(outcome.noted("byte-order-mark"), 1, "{outcome}");
+    let outcome = RunBuilder::echo(&node).output();
+    outcome.assert_valid().assert_echo_check_passed();
+    assert_eq!(outcome.problem_count("byte-order-mark"), 1, "{outcome}");
 }
 
 #[test]
-fn a_line_over_the_limit_is_dropped_and_its_beginning_shown() {
+fn overlong_line_is_dropped_and_prefix_quoted() {
     let functions = "
 def on(m):
     if count == 4:
         send('c1', {'all': 'x' * (17 << 20)})
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let outcome = Run::echo(&node).with("--timeout", "30000").done();
-    outcome.assert_invalid().assert_others_judged();
+    let outcome = RunBuilder::echo(&node).flag("--timeout", "30000").output();
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["16777216 bytes", r#"{"src": "n0", "dest": "c1""#];
-    outcome.assert_says("protocol", "line-too-long", &parts);
+    outcome.assert_anomaly_contains("protocol", "line-too-long", &parts);
 }
 
 #[test]
-fn half_a_line_at_the_end_is_quoted() {
+fn reports_partial_line_at_exit() {
     let text = r#"
 import json, sys
 init = json.loads(sys.stdin.readline())
@@ -144,14 +148,14 @@ for line in sys.stdin:
     m = json.loads(line)
     reply(m, {"type": "echo_ok", "echo": m["body"]["echo"]})
 "#;
-    let Some(node) = python_file("node.py", text) else {
+    let Some(node) = python_script("node.py", text) else {
         return;
     };
-    let outcome = Run::echo(&node)
-        .with("--node-count", "2")
-        .with("--time-limit", "1")
-        .done();
-    outcome.assert_invalid().assert_others_judged();
-    outcome.assert_says("protocol", "half-line", &["n1", r#"{"src": "n1", "dest"#]);
-    outcome.assert_says("crash", "exited", &["n1", "exit code 0"]);
+    let outcome = RunBuilder::echo(&node)
+        .flag("--node-count", "2")
+        .flag("--time-limit", "1")
+        .output();
+    outcome.assert_invalid().assert_echo_check_passed();
+    outcome.assert_anomaly_contains("protocol", "half-line", &["n1", r#"{"src": "n1", "dest"#]);
+    outcome.assert_anomaly_contains("crash", "exited", &["n1", "exit code 0"]);
 }

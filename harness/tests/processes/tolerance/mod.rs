@@ -1,5 +1,5 @@
-//! What students' programs do, one test for each: it is reported with the line and a hint, and
-//! everything else is judged as if nothing had happened.
+//! Tests how the harness tolerates common mistakes in students' nodes. Each mistake must be
+//! reported with the offending line and a hint, and the rest of the run must still be checked.
 
 mod answers;
 mod bodies;

@@ -1,27 +1,28 @@
-//! Numbers that do not fit into a float.
+//! Tests numbers that an `f64` cannot represent exactly.
 
 use std::fs;
 
-use crate::program::python;
-use crate::run::Run;
+use crate::program::python_node;
+use crate::run::RunBuilder;
 
 #[test]
-fn ids_of_forty_digits_are_told_apart_and_kept_to_the_last_digit() {
-    let Some(node) = python("def on(m): reply(m, {'type': 'generate_ok', 'id': 10**39 + count})")
+fn forty_digit_ids_keep_full_precision() {
+    let Some(node) =
+        python_node("def on(m): reply(m, {'type': 'generate_ok', 'id': 10**39 + count})")
     else {
         return;
     };
-    let outcome = Run::of("unique-ids", &node).done();
+    let outcome = RunBuilder::new("unique-ids", &node).output();
     outcome.assert_valid();
     let history = fs::read_to_string(outcome.dir.join("history.jsonl")).expect("a history");
-    for count in 1..=outcome.ok() {
+    for count in 1..=outcome.ok_count() {
         let id = format!(":1{count:039}");
         assert!(history.contains(&id), "{id} is not in: {history}");
     }
 }
 
 #[test]
-fn large_ids_that_are_the_same_number_are_duplicates() {
+fn numerically_equal_ids_are_duplicates() {
     for (one, other) in [
         ("9223372036854775809", "9223372036854775809"),
         ("1000000000000000000000000000000000000000", "1e39"),
@@ -34,11 +35,11 @@ def on(m):
     write('{{\"src\":\"n0\",\"dest\":\"%s\",\"body\":{{\"type\":\"generate_ok\",\"id\":%s,'
           '\"in_reply_to\":%d}}}}\\n' % (m['src'], i, m['body']['msg_id']))"
         );
-        let Some(node) = python(&functions) else {
+        let Some(node) = python_node(&functions) else {
             return;
         };
-        let outcome = Run::of("unique-ids", &node).done();
+        let outcome = RunBuilder::new("unique-ids", &node).output();
         outcome.assert_invalid();
-        outcome.assert_says("unique-ids", "duplicate-id", &["Duplicate ID"]);
+        outcome.assert_anomaly_contains("unique-ids", "duplicate-id", &["Duplicate ID"]);
     }
 }

@@ -1,26 +1,27 @@
-//! Nodes that say too much: memory stays bounded, and it is said in one sentence.
+//! Tests nodes that flood the harness with output. Memory use must stay bounded, and the flood must
+//! be reported as one anomaly.
 
 use std::fs;
 
 use results::run_dir::JournalEvent;
 
-use crate::proc::{self, peak_memory_mb, until};
-use crate::program::{note_skipped, python};
-use crate::run::{Outcome, Run};
+use crate::proc::{self, peak_memory_mb, poll_until};
+use crate::program::{python_node, report_skipped};
+use crate::run::{RunBuilder, RunOutput};
 
-const MOST_MEMORY_MB: u64 = 150;
+const MAX_MEMORY_MB: u64 = 150;
 
-/// Runs to the end and demands that the harness never needed much memory.
-fn with_little_memory(run: &Run<'_>) -> Outcome {
-    if !proc::is_there() {
-        return run.done();
+/// Runs to completion and asserts that the harness's peak memory stayed below `MAX_MEMORY_MB`.
+fn run_with_memory_check(run: &RunBuilder<'_>) -> RunOutput {
+    if !proc::require_procfs() {
+        return run.output();
     }
-    let running = run.begun();
+    let running = run.spawn();
     let pid = running.child.id();
     let watcher = std::thread::spawn(move || {
         let mut peak_mb = 0;
-        until("the end of the run", || {
-            // An ended process has no memory.
+        poll_until("the end of the run", || {
+            // `VmHWM` disappears once the process has exited.
             let Some(now_mb) = peak_memory_mb(pid) else {
                 return Some(peak_mb);
             };
@@ -29,14 +30,14 @@ fn with_little_memory(run: &Run<'_>) -> Outcome {
         })
     });
     let outcome = running.wait();
-    let peak_mb = watcher.join().expect("the watcher");
+    let peak_mb = watcher.join().expect("the watcher thread panicked");
     assert!(peak_mb > 0, "never measured");
-    assert!(peak_mb < MOST_MEMORY_MB, "{peak_mb} MB: {outcome}");
+    assert!(peak_mb < MAX_MEMORY_MB, "{peak_mb} MB: {outcome}");
     outcome
 }
 
 #[test]
-fn a_storm_of_messages_is_told_once_with_its_type() {
+fn message_storm_is_reported_once_with_type() {
     let functions = "
 def on(m):
     if m['body']['type'] != 'echo':
@@ -44,48 +45,50 @@ def on(m):
     echo(m)
     line = json.dumps({'src': me, 'dest': 'n1', 'body': {'type': 'gossip', 'all': [1] * 20}})
     write((line + '\\n') * 60_000 * (me == 'n0'))";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    // In virtual time it also ends the run.
+    // Test both clocks, because a storm stops the run only in virtual time.
     for time in ["auto", "real"] {
-        let run = Run::echo(&node)
-            .with("--node-count", "2")
-            .with("--concurrency", "1")
-            .with("--rate", "2")
-            .with("--timeout", "30000")
-            .with("--time-limit", "1.5")
-            .with("--time", time);
-        // With this latency all of them are on their way at once, however slow the machine is.
-        let outcome = with_little_memory(&run.with("--latency", "2000"));
+        let run = RunBuilder::echo(&node)
+            .flag("--node-count", "2")
+            .flag("--concurrency", "1")
+            .flag("--rate", "2")
+            .flag("--timeout", "30000")
+            .flag("--time-limit", "1.5")
+            .flag("--time", time);
+        // The high latency keeps all messages in flight at once, even on a slow machine.
+        let outcome = run_with_memory_check(&run.flag("--latency", "2000"));
         outcome.assert_invalid();
         let parts = [
             "Message storm",
             "100% had type `gossip`",
             "including duplicates",
         ];
-        outcome.assert_says("protocol", "message-storm", &parts);
-        assert!(outcome.ok() > 0, "{outcome}");
-        fs::remove_dir_all(&outcome.dir).expect("the run is gone");
+        outcome.assert_anomaly_contains("protocol", "message-storm", &parts);
+        assert!(outcome.ok_count() > 0, "{outcome}");
+        fs::remove_dir_all(&outcome.dir).expect("failed to remove the run");
     }
 }
 
-/// Nothing where a run has the machine's clock: there it goes on to its end.
-fn ended_by_a_storm(run: &Run<'_>) -> Option<Outcome> {
-    let outcome = run.done();
+/// Runs and asserts that a message storm stopped the run early. Returns `None` in real time, where
+/// a storm does not stop the run.
+fn run_until_storm(run: &RunBuilder<'_>) -> Option<RunOutput> {
+    let outcome = run.output();
     if outcome.document["level"] == "real" {
-        note_skipped(&outcome.document["level_why"].to_string());
+        report_skipped(&outcome.document["level_why"].to_string());
         return None;
     }
     outcome.assert_invalid();
-    let ended = outcome.document["stats"]["virtual_s"].as_f64();
-    assert!(ended.is_some_and(|s| s < 5.0), "{outcome}");
-    outcome.assert_says("protocol", "message-storm", &["The run was stopped."]);
+    let duration_s = outcome.document["stats"]["virtual_s"].as_f64();
+    assert!(duration_s.is_some_and(|s| s < 5.0), "{outcome}");
+    outcome.assert_anomaly_contains("protocol", "message-storm", &["The run was stopped."]);
     Some(outcome)
 }
 
-/// What beginners write first: everything that comes in goes on to everybody else.
-const FORGETFUL: &str = "
+/// A naive broadcast node that forwards every message to its peers, even if it has seen the value
+/// before.
+const FLOODING_NODE: &str = "
 known = set()
 def on(m):
     body = m['body']
@@ -99,28 +102,28 @@ def on(m):
         reply(m, dict(extra, type=body['type'] + '_ok'))";
 
 #[test]
-fn a_storm_is_unknown_by_the_rules_of_maelstrom() {
-    let Some(node) = python(FORGETFUL) else {
+fn storm_gives_unknown_verdict_when_lenient() {
+    let Some(node) = python_node(FLOODING_NODE) else {
         return;
     };
-    let run = Run::of("broadcast", &node)
-        .with("--node-count", "3")
-        .with("--time-limit", "5");
-    if ended_by_a_storm(&run).is_some() {
-        let outcome = run.bare("--lenient").done();
+    let run = RunBuilder::new("broadcast", &node)
+        .flag("--node-count", "3")
+        .flag("--time-limit", "5");
+    if run_until_storm(&run).is_some() {
+        let outcome = run.switch("--lenient").output();
         assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
     }
 }
 
 #[test]
-fn a_broadcast_that_forgets_what_it_has_seen_ends_a_run_in_virtual_time() {
-    let Some(node) = python(FORGETFUL) else {
+fn broadcast_loop_stops_virtual_time_run() {
+    let Some(node) = python_node(FLOODING_NODE) else {
         return;
     };
-    let run = Run::of("broadcast", &node)
-        .with("--node-count", "3")
-        .with("--time-limit", "5");
-    let Some(outcome) = ended_by_a_storm(&run) else {
+    let run = RunBuilder::new("broadcast", &node)
+        .flag("--node-count", "3")
+        .flag("--time-limit", "5");
+    let Some(outcome) = run_until_storm(&run) else {
         return;
     };
     assert_eq!(outcome.document["level"], "exact", "{outcome}");
@@ -129,7 +132,7 @@ fn a_broadcast_that_forgets_what_it_has_seen_ends_a_run_in_virtual_time() {
         "had type `broadcast`",
         "including duplicates",
     ];
-    outcome.assert_says("protocol", "message-storm", &parts);
+    outcome.assert_anomaly_contains("protocol", "message-storm", &parts);
     let journal = outcome.journal();
     let sent = journal
         .iter()
@@ -138,8 +141,8 @@ fn a_broadcast_that_forgets_what_it_has_seen_ends_a_run_in_virtual_time() {
 }
 
 #[test]
-fn answers_and_rubbish_without_end_are_storms_too() {
-    let endless = [
+fn endless_responses_and_garbage_are_storms() {
+    let cases = [
         ("echo(m)", "Respond to each request once"),
         (
             "send(me, {'type': 'tick'})",
@@ -147,14 +150,14 @@ fn answers_and_rubbish_without_end_are_storms_too() {
         ),
         ("write('Hello\\n')", "were not valid messages"),
     ];
-    for (endless, part) in endless {
-        let functions = format!("def on(m):\n    while True: {endless}");
-        let Some(node) = python(&functions) else {
+    for (statement, part) in cases {
+        let functions = format!("def on(m):\n    while True: {statement}");
+        let Some(node) = python_node(&functions) else {
             return;
         };
-        let run = Run::echo(&node).with("--time-limit", "5");
-        if let Some(outcome) = ended_by_a_storm(&run) {
-            outcome.assert_says("protocol", "message-storm", &[part]);
+        let run = RunBuilder::echo(&node).flag("--time-limit", "5");
+        if let Some(outcome) = run_until_storm(&run) {
+            outcome.assert_anomaly_contains("protocol", "message-storm", &[part]);
         }
     }
 }
@@ -167,15 +170,15 @@ def on(m):
         for _ in range(100):
             write(('?' * 9_999 + '\\n') * 100)
     echo(m)";
-    let Some(node) = python(functions) else {
+    let Some(node) = python_node(functions) else {
         return;
     };
-    let run = Run::echo(&node)
-        .with("--node-count", "2")
-        .with("--timeout", "100000")
-        .with("--time-limit", "1");
-    let outcome = with_little_memory(&run);
-    outcome.assert_invalid().assert_others_judged();
+    let run = RunBuilder::echo(&node)
+        .flag("--node-count", "2")
+        .flag("--timeout", "100000")
+        .flag("--time-limit", "1");
+    let outcome = run_with_memory_check(&run);
+    outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n1", "???", "(9999 bytes)", "(9999 more like this)"];
-    outcome.assert_says("protocol", "not-json", &parts);
+    outcome.assert_anomaly_contains("protocol", "not-json", &parts);
 }

@@ -3,30 +3,30 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use harness::core::{Core, HostLimits, Input, Output};
+use harness::core::{Engine, HostLimits, Input, Output};
 use harness::plan::Plan;
 use serde_json::{Value, json};
-use workloads::event::MessageStep;
-use workloads::run_checks::Judgement;
-use workloads::{Event, workload_of};
+use workloads::event::MessageEventKind;
+use workloads::run_checks::RunReport;
+use workloads::{Event, resolve_workload};
 
-const TIMER_NS: u64 = 250_000_000;
+const TIMER_INTERVAL_NS: u64 = 250_000_000;
 
-/// An update: the id of its request, and its delta or element.
+/// An update, as (message ID of the client's request, delta or element).
 pub(super) type Update = (u64, i64);
 
-/// The way in which nodes replicate. None of them survives message loss.
+/// A replication strategy. None of them fully tolerates message loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Design {
-    /// Sends each add to every peer once, and counts whatever arrives.
+pub(super) enum Replication {
+    /// Sends each add to every peer once, and does not deduplicate received updates.
     Once,
-    /// Sends the adds since the last timer in one message.
+    /// Sends all adds since the last timer tick in one message.
     Batch,
     /// Sends all of its own adds after each add.
     OwnState,
     /// Sends all adds that it knows after each add.
     FullState,
-    /// Passes each new add on to its neighbours in a line.
+    /// Forwards each new add to its neighbors in a line topology.
     Relay,
     /// Sends each add a second time, unless it was acknowledged.
     RetryOnce,
@@ -34,76 +34,80 @@ pub(super) enum Design {
     Careless,
 }
 
+/// The behavior of the simulated nodes.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Program {
-    pub(super) design: Design,
+pub(super) struct NodeBehavior {
+    pub(super) replication: Replication,
     /// Whether payloads are encoded so that no value is visible.
     pub(super) is_opaque: bool,
-    /// Whether nodes also send heartbeats, and acknowledge messages.
+    /// Whether nodes also send heartbeats and acknowledgments.
     pub(super) is_chatty: bool,
 }
 
 #[derive(Default)]
 struct Node {
-    counted: Vec<Update>,
+    applied: Vec<Update>,
     own: Vec<Update>,
     unsent: Vec<Update>,
-    /// Pairs of a peer and an update.
+    /// The (peer, update) pairs that await an acknowledgment.
     unacknowledged: BTreeSet<(usize, Update)>,
     received: u64,
     is_up: bool,
 }
 
-pub(super) struct Cluster<'a> {
+/// A cluster of simulated nodes that runs in process against the engine.
+pub(super) struct SimulatedCluster<'a> {
     plan: &'a Plan,
-    program: Program,
+    behavior: NodeBehavior,
     nodes: Vec<Node>,
-    /// The lines that nodes have written: the writer, the line, and the updates that it carries.
+    /// Pending output, as (sending node, line, updates that the line carries).
     lines: VecDeque<(usize, String, Vec<Update>)>,
-    /// By message id.
-    pub(super) carried: BTreeMap<u64, Vec<Update>>,
+    /// The updates that each message between nodes carries, by message ID.
+    pub(super) updates_by_message: BTreeMap<u64, Vec<Update>>,
     next_msg_id: u64,
 }
 
-impl<'a> Cluster<'a> {
-    pub(super) fn new(plan: &'a Plan, program: Program) -> Self {
+impl<'a> SimulatedCluster<'a> {
+    /// Creates one node for each node ID in `plan`.
+    pub(super) fn new(plan: &'a Plan, behavior: NodeBehavior) -> Self {
         Self {
             plan,
-            program,
+            behavior,
             nodes: plan.node_ids.iter().map(|_| Node::default()).collect(),
             lines: VecDeque::new(),
-            carried: BTreeMap::new(),
+            updates_by_message: BTreeMap::new(),
             next_msg_id: 0,
         }
     }
 
-    /// Returns the number of times that a node counts the update of a request.
-    pub(super) fn count(&self, node: &str, request: u64) -> usize {
+    /// Returns how many times `node` has applied the update from `request`.
+    pub(super) fn apply_count(&self, node: &str, request: u64) -> usize {
         let node = self.plan.node_ids.iter().position(|id| id == node);
-        let counted = self.nodes[node.expect("a node")].counted.iter();
-        counted.filter(|update| update.0 == request).count()
+        let applied = self.nodes[node.expect("a node")].applied.iter();
+        applied.filter(|update| update.0 == request).count()
     }
 
-    pub(super) fn run(&mut self, sink: &mut dyn FnMut(&Event)) -> Judgement {
+    /// Runs the plan to completion, passes each event to `sink`, and returns the report.
+    pub(super) fn run(&mut self, sink: &mut dyn FnMut(&Event)) -> RunReport {
         let limits = HostLimits {
-            starting_at_once: usize::MAX,
+            max_concurrent_starts: usize::MAX,
             language: None,
-            lines_per_second: None,
+            max_lines_per_second: None,
         };
-        let workload = workload_of(&self.plan.options).expect("a workload");
-        let mut core = Core::new(self.plan, workload, limits);
+        let workload = resolve_workload(&self.plan.options).expect("a workload");
+        let mut engine = Engine::new(self.plan, workload, limits);
         let (mut out, mut starting, mut carried) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut now_ns, mut timer_ns) = (0, TIMER_NS);
-        core.begin(&mut out);
+        let (mut now_ns, mut timer_ns) = (0, TIMER_INTERVAL_NS);
+        engine.start(&mut out);
         loop {
             for output in std::mem::take(&mut out) {
                 match output {
                     Output::Event(event) => {
                         if let Event::Message(message) = &event
-                            && message.between_nodes
-                            && message.step == MessageStep::Send
+                            && message.is_internal
+                            && message.kind == MessageEventKind::Send
                         {
-                            self.carried
+                            self.updates_by_message
                                 .insert(message.id, std::mem::take(&mut carried));
                         }
                         sink(&event);
@@ -111,21 +115,21 @@ impl<'a> Cluster<'a> {
                     Output::Start(node) => starting.push(node),
                     Output::Send(node, line) => self.receive(node, &line),
                     Output::Kill(node) => self.nodes[node] = Node::default(),
-                    Output::Done => return core.finish().judgement,
+                    Output::Done => return engine.finish().report,
                     Output::Pause(_) | Output::Resume(_) | Output::Skew(..) => {}
                 }
             }
             now_ns += 1000;
             if let Some(node) = starting.pop() {
-                core.step(now_ns, Input::Started(node), &mut out);
+                engine.step(now_ns, Input::Started(node), &mut out);
             } else if let Some((node, line, updates)) = self.lines.pop_front() {
                 carried = updates;
-                core.step(now_ns, Input::Line(node, line.as_bytes()), &mut out);
-            } else if let Some(due_ns) = core.next_deadline_ns().filter(|due| *due < timer_ns) {
+                engine.step(now_ns, Input::Line(node, line.as_bytes()), &mut out);
+            } else if let Some(due_ns) = engine.next_deadline_ns().filter(|due| *due < timer_ns) {
                 now_ns = now_ns.max(due_ns);
-                core.step(now_ns, Input::Tick, &mut out);
+                engine.step(now_ns, Input::Tick, &mut out);
             } else {
-                (now_ns, timer_ns) = (now_ns.max(timer_ns), timer_ns + TIMER_NS);
+                (now_ns, timer_ns) = (now_ns.max(timer_ns), timer_ns + TIMER_INTERVAL_NS);
                 (0..self.nodes.len()).for_each(|node| self.on_timer(node));
             }
         }
@@ -143,7 +147,7 @@ impl<'a> Cluster<'a> {
 
     fn send(&mut self, node: usize, peer: usize, updates: &[Update]) {
         let values: Vec<i64> = updates.iter().map(|update| update.1).collect();
-        let payload = match self.program.is_opaque {
+        let payload = match self.behavior.is_opaque {
             true => json!(format!("{values:x?}")),
             false if self.is_counter() => json!(values.iter().sum::<i64>()),
             false => json!(values),
@@ -151,15 +155,15 @@ impl<'a> Cluster<'a> {
         self.next_msg_id += 1;
         let mut body =
             json!({"type": "news", "data": payload, "hops": 0, "msg_id": self.next_msg_id});
-        if self.program.design == Design::RetryOnce {
+        if self.behavior.replication == Replication::RetryOnce {
             body["update"] = json!(updates[0].0);
         }
         self.write(node, &json!(self.plan.node_ids[peer]), &body, updates);
     }
 
     fn peers(&self, node: usize) -> Vec<usize> {
-        let is_peer = |peer: &usize| match self.program.design {
-            Design::Relay => peer.abs_diff(node) == 1,
+        let is_peer = |peer: &usize| match self.behavior.replication {
+            Replication::Relay => peer.abs_diff(node) == 1,
             _ => *peer != node,
         };
         (0..self.nodes.len()).filter(is_peer).collect()
@@ -175,7 +179,7 @@ impl<'a> Cluster<'a> {
             .iter()
             .position(|id| message["src"] == *id);
         let mut response = json!({"type": format!("{kind}_ok"), "in_reply_to": body["msg_id"]});
-        let values = self.nodes[node].counted.iter().map(|update| update.1);
+        let values = self.nodes[node].applied.iter().map(|update| update.1);
         match (kind, from) {
             ("init", _) => self.nodes[node].is_up = true,
             ("add" | "broadcast", _) => {
@@ -190,9 +194,9 @@ impl<'a> Cluster<'a> {
                 response["messages"] = response["value"].clone();
             }
             ("news", Some(from)) => {
-                self.merge(node, from, &self.carried[&id].clone());
+                self.merge(node, from, &self.updates_by_message[&id].clone());
                 response["update"] = body["update"].clone();
-                if !self.program.is_chatty && self.program.design != Design::RetryOnce {
+                if !self.behavior.is_chatty && self.behavior.replication != Replication::RetryOnce {
                     return;
                 }
             }
@@ -208,36 +212,39 @@ impl<'a> Cluster<'a> {
 
     fn add(&mut self, node: usize, update: Update) {
         let state = &mut self.nodes[node];
-        state.counted.push(update);
+        state.applied.push(update);
         state.own.push(update);
-        let payload = match self.program.design {
-            Design::Batch => return state.unsent.push(update),
-            Design::OwnState => state.own.clone(),
-            Design::FullState => state.counted.clone(),
+        let payload = match self.behavior.replication {
+            Replication::Batch => return state.unsent.push(update),
+            Replication::OwnState => state.own.clone(),
+            Replication::FullState => state.applied.clone(),
             _ => vec![update],
         };
         for peer in self.peers(node) {
             self.send(node, peer, &payload);
-            if self.program.design == Design::RetryOnce {
+            if self.behavior.replication == Replication::RetryOnce {
                 self.nodes[node].unacknowledged.insert((peer, update));
             }
         }
     }
 
     fn merge(&mut self, node: usize, from: usize, updates: &[Update]) {
-        let design = self.program.design;
+        let replication = self.behavior.replication;
         self.nodes[node].received += 1;
-        if design == Design::Careless && self.nodes[node].received.is_multiple_of(5) {
+        if replication == Replication::Careless && self.nodes[node].received.is_multiple_of(5) {
             return;
         }
-        let counts_repeats = matches!(design, Design::Once | Design::Batch | Design::Careless);
+        let applies_duplicates = matches!(
+            replication,
+            Replication::Once | Replication::Batch | Replication::Careless
+        );
         for update in updates {
-            if !counts_repeats && self.nodes[node].counted.contains(update) {
+            if !applies_duplicates && self.nodes[node].applied.contains(update) {
                 continue;
             }
-            self.nodes[node].counted.push(*update);
+            self.nodes[node].applied.push(*update);
             for peer in self.peers(node) {
-                if design == Design::Relay && peer != from {
+                if replication == Replication::Relay && peer != from {
                     self.send(node, peer, &[*update]);
                 }
             }
@@ -247,7 +254,7 @@ impl<'a> Cluster<'a> {
     fn on_timer(&mut self, node: usize) {
         let unsent = std::mem::take(&mut self.nodes[node].unsent);
         for peer in self.peers(node) {
-            if self.program.is_chatty && self.nodes[node].is_up {
+            if self.behavior.is_chatty && self.nodes[node].is_up {
                 self.next_msg_id += 1;
                 let ping = json!({"type": "ping", "seq": self.next_msg_id});
                 self.write(node, &json!(self.plan.node_ids[peer]), &ping, &[]);

@@ -6,13 +6,13 @@
 //! | [`legacy`] | numbers of legacy system calls, negative if the architecture lacks them |
 //! | [`AUDIT_ARCH`] | the architecture's identifier in seccomp filters |
 //! | [`CHILD_TID_ARG`] | index of the `child_tid` argument of `clone` |
-//! | [`SYSCALL`] | the system call instruction, aligned to [`CODE_ALIGNMENT`] |
+//! | [`SYSCALL_INSTRUCTION`] | the system call instruction, aligned to [`CODE_ALIGNMENT`] |
 //! | [`IS_CODE_COHERENT`] | whether newly written code can run without a cache flush |
 //! | [`page`] | address and code of the clock page, and the vDSO redirection |
 //! | [`sites`] | system calls handled in the tracee, and patches for their call sites |
-//! | [`hide`], [`HIDDEN_HWCAPS`] | hide the CPU's counter and random number generator after exec |
-//! | [`Instructions`] | emulation of the trapped instructions |
-//! | [`faults`] | trap settings of the tracer itself, which make stops cheaper |
+//! | [`hide_cpu_entropy`], [`HIDDEN_HWCAPS`] | hide the CPU's counter and RNG after exec |
+//! | [`InstructionEmulator`] | emulation of the trapped instructions |
+//! | [`tracer_traps`] | trap settings of the tracer itself, which make stops cheaper |
 //! | [`cpuinfo`] | an entry of `/proc/cpuinfo` |
 //! | `processor.h` | definitions for the conformance test programs |
 //!
@@ -29,11 +29,11 @@ use aarch64 as this;
 #[cfg(target_arch = "x86_64")]
 use x86_64 as this;
 
-pub(crate) use this::instructions::{HIDDEN_HWCAPS, Instructions, hide};
+pub(crate) use this::instructions::{HIDDEN_HWCAPS, InstructionEmulator, hide_cpu_entropy};
 pub(crate) use this::registers::Registers;
 pub(crate) use this::{
-    AUDIT_ARCH, CHILD_TID_ARG, CODE_ALIGNMENT, IS_CODE_COHERENT, SYSCALL, cpuinfo, faults, legacy,
-    page, sites,
+    AUDIT_ARCH, CHILD_TID_ARG, CODE_ALIGNMENT, IS_CODE_COHERENT, SYSCALL_INSTRUCTION, cpuinfo,
+    faults, legacy, page, sites,
 };
 
 #[cfg(test)]

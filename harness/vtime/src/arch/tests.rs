@@ -7,11 +7,11 @@ use super::{page, sites};
 use crate::image;
 
 /// Runs a tool and asserts that it succeeds. Returns `None` if it is missing, except in CI.
-pub(super) fn run(command: &mut Command) -> Option<Output> {
+pub(super) fn run_tool(command: &mut Command) -> Option<Output> {
     match command.output() {
         Ok(output) => {
-            let said = String::from_utf8_lossy(&output.stderr);
-            assert!(output.status.success(), "{command:?}: {said}");
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.success(), "{command:?}: {stderr}");
             Some(output)
         }
         Err(error) => {
@@ -23,25 +23,25 @@ pub(super) fn run(command: &mut Command) -> Option<Output> {
 }
 
 /// Assembles `source` and returns its `.text` section, or `None` if the tools are missing.
-fn assembled(source: &Path) -> Option<Vec<u8>> {
+fn assemble(source: &Path) -> Option<Vec<u8>> {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("code");
-    run(Command::new("as").arg(source).arg("-o").arg(&file))?;
+    run_tool(Command::new("as").arg(source).arg("-o").arg(&file))?;
     let text_only = ["-O", "binary", "-j", ".text"];
-    run(Command::new("objcopy").args(text_only).arg(&file))?;
-    Some(std::fs::read(&file).expect("the code"))
+    run_tool(Command::new("objcopy").args(text_only).arg(&file))?;
+    Some(std::fs::read(&file).expect("failed to read the assembled code"))
 }
 
 #[test]
-fn the_code_is_assembled_from_its_source() {
+fn committed_code_matches_assembly_source() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/arch");
-    for (name, committed) in [("page.S", page::CODE), ("sites.S", sites::CODE)] {
+    for (name, committed) in [("page.S", page::CODE), ("sites.S", sites::TRAMPOLINE_CODE)] {
         let source = folder.join(std::env::consts::ARCH).join(name);
-        let Some(code) = assembled(&source) else {
+        let Some(code) = assemble(&source) else {
             return;
         };
         if std::env::var_os("UPDATE_PAGE").is_some() {
-            std::fs::write(source.with_extension("bin"), &code).expect("written");
+            std::fs::write(source.with_extension("bin"), &code).expect("write failed");
         } else {
             assert_eq!(code, committed, "run this test with UPDATE_PAGE=1");
         }
@@ -49,7 +49,7 @@ fn the_code_is_assembled_from_its_source() {
 }
 
 #[test]
-fn the_code_fits_its_place() {
-    assert!(image::page::CODE_AT + page::CODE.len() <= image::page::BYTES);
-    assert!(sites::CODE.len() as u64 <= image::sites::COPY_BYTES);
+fn code_fits_in_page_and_trampoline() {
+    assert!(image::page::CODE_OFFSET + page::CODE.len() <= image::page::INIT_BYTES);
+    assert!(sites::TRAMPOLINE_CODE.len() as u64 <= image::sites::TRAMPOLINE_BYTES);
 }

@@ -11,68 +11,69 @@ use std::path::Path;
 
 use libc::{O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, POLLHUP, POLLIN};
 
-use super::ready::End;
-use super::{Answer, Call, inside};
+use super::ready::WaitProgress;
+use super::{Syscall, SyscallAction, inside};
 use crate::image::page;
 use crate::world::World;
-use crate::world::table::{ThreadId, Wait};
+use crate::world::table::{ThreadId, WaitReason};
 
 /// Directories that are assumed to contain no FIFOs that could block.
-const ELSEWHERE: &[&str] = &["/proc", "/sys", "/dev", "/usr", "/lib", "/lib64", "/etc"];
+const SYSTEM_DIRS: &[&str] = &["/proc", "/sys", "/dev", "/usr", "/lib", "/lib64", "/etc"];
 
 /// The prefix that refers to the tracee's working directory.
-const OWN: &str = "/proc/self/cwd";
+const CWD_PREFIX: &str = "/proc/self/cwd";
 
 /// Returns whether the call is a blocking open of a FIFO.
-pub(super) fn is_meant(call: &Call, path: &[u8]) -> bool {
+pub(super) fn is_blocking_open(call: &Syscall, path: &[u8]) -> bool {
     let path = Path::new(OsStr::from_bytes(path));
-    let (is_own, path) = match path.strip_prefix(OWN) {
+    let (is_in_cwd, path) = match path.strip_prefix(CWD_PREFIX) {
         Ok(path) => (true, path),
         Err(_) => (false, path),
     };
     let flags = flags(call);
     if flags & (O_NONBLOCK | libc::O_PATH) != 0
         || flags & O_ACCMODE == O_RDWR
-        || ELSEWHERE.iter().any(|dir| path.starts_with(dir))
+        || SYSTEM_DIRS.iter().any(|dir| path.starts_with(dir))
     {
         return false;
     }
     let tid = call.memory.0;
-    let base = match call.int(0) {
-        fd if !is_own && call.number == libc::SYS_openat && fd != libc::AT_FDCWD => {
+    let base = match call.int_arg(0) {
+        fd if !is_in_cwd && call.number == libc::SYS_openat && fd != libc::AT_FDCWD => {
             format!("/proc/{tid}/fd/{fd}")
         }
         _ => format!("/proc/{tid}/cwd"),
     };
-    let found = std::fs::metadata(match path.strip_prefix("/") {
+    let metadata = std::fs::metadata(match path.strip_prefix("/") {
         Ok(path) => Path::new(&format!("/proc/{tid}/root")).join(path),
         Err(_) => Path::new(&base).join(path),
     });
-    found.is_ok_and(|file| file.file_type().is_fifo())
+    metadata.is_ok_and(|file| file.file_type().is_fifo())
 }
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
-    match attempt(world, call) {
-        Some(result) => Answer::Return(result),
-        None => Answer::Wait(Wait::Attempt, None),
+/// Opens a FIFO, or blocks the thread until the other end is open.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    match try_open(world, call) {
+        Some(result) => SyscallAction::Return(result),
+        None => SyscallAction::Block(WaitReason::Retry, None),
     }
 }
 
 /// Retries the open for a blocked thread.
-pub(super) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
-    let call = Call::of(world, id, true);
-    match attempt(world, &call) {
-        Some(result) => End::Result(result),
-        None => End::NotYet,
+pub(super) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
+    let call = Syscall::from_thread(world, id, true);
+    match try_open(world, &call) {
+        Some(result) => WaitProgress::Complete(result),
+        None => WaitProgress::Pending,
     }
 }
 
 /// Tries to open the FIFO. Returns the result of the call, or `None` until the other end is open.
-fn attempt(world: &mut World, call: &Call) -> Option<i64> {
-    let fd = match world.thread_mut(call.thread).opened.take() {
+fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
+    let fd = match world.thread_mut(call.thread).pending_fifo_fd.take() {
         Some(fd) => fd,
         None => {
-            let index = flags_at(call);
+            let index = flags_index(call);
             let mut args = call.args;
             args[index] |= O_NONBLOCK as u64;
             // If the thread has exited, the result does not matter.
@@ -86,21 +87,21 @@ fn attempt(world: &mut World, call: &Call) -> Option<i64> {
             }
         }
     };
-    if flags(call) & O_ACCMODE == O_RDONLY && !is_written(world, call, fd) {
-        world.thread_mut(call.thread).opened = Some(fd);
+    if flags(call) & O_ACCMODE == O_RDONLY && !has_writer(world, call, fd) {
+        world.thread_mut(call.thread).pending_fifo_fd = Some(fd);
         return None;
     }
-    let plain = flags(call) as u64;
+    let original_flags = flags(call) as u64;
     let fd = fd as u64;
-    let args = [fd, libc::F_SETFL as u64, plain, 0, 0, 0];
+    let args = [fd, libc::F_SETFL as u64, original_flags, 0, 0, 0];
     // Clear `O_NONBLOCK`. A failure means that another thread has closed the descriptor.
-    let _set = world.inject(call.thread, libc::SYS_fcntl, args);
+    let _result = world.inject(call.thread, libc::SYS_fcntl, args);
     Some(fd.cast_signed())
 }
 
 /// Returns whether the FIFO has, or has had, a writer.
-fn is_written(world: &mut World, call: &Call, fd: i32) -> bool {
-    if inside::events(world, call, fd, POLLIN) & (POLLIN | POLLHUP) != 0 {
+fn has_writer(world: &mut World, call: &Syscall, fd: i32) -> bool {
+    if inside::poll_fd(world, call, fd, POLLIN) & (POLLIN | POLLHUP) != 0 {
         return true;
     }
     // `read` returns EOF if there is no writer, and fails with `EAGAIN` if there is one.
@@ -109,7 +110,7 @@ fn is_written(world: &mut World, call: &Call, fd: i32) -> bool {
     read == Some(-i64::from(libc::EAGAIN))
 }
 
-fn flags_at(call: &Call) -> usize {
+fn flags_index(call: &Syscall) -> usize {
     if call.number == libc::SYS_openat {
         2
     } else {
@@ -117,6 +118,6 @@ fn flags_at(call: &Call) -> usize {
     }
 }
 
-fn flags(call: &Call) -> i32 {
-    call.int(flags_at(call))
+fn flags(call: &Syscall) -> i32 {
+    call.int_arg(flags_index(call))
 }

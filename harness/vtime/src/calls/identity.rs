@@ -1,52 +1,56 @@
 //! Virtual process and thread IDs. Tracees see small, deterministic numbers.
 
-use super::{Answer, Call, error};
+use super::{Syscall, SyscallAction, fail_with};
 use crate::raw::trace::set_registers;
 use crate::world::World;
-use crate::world::table::{Amend, Process};
+use crate::world::table::{Fixups, Process};
 
 /// The parent PID reported for a process that has no traced parent.
-const NOBODY: i32 = 1;
+const INIT_PID: i32 = 1;
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
-    let shown = |real| i64::from(world.ids.to_virtual(real).unwrap_or(real));
-    let process = world.process_of(call.thread);
+/// Handles system calls that return or take a process or thread ID.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let to_virtual = |real| i64::from(world.ids.to_virtual(real).unwrap_or(real));
+    let process = world.thread_process(call.thread);
     match call.number {
-        libc::SYS_getpid => Answer::Return(shown(process.tid)),
-        libc::SYS_gettid => Answer::Return(shown(call.memory.0)),
-        libc::SYS_getppid => Answer::Return(i64::from(parent(world, process))),
+        libc::SYS_getpid => SyscallAction::Return(to_virtual(process.tid)),
+        libc::SYS_gettid => SyscallAction::Return(to_virtual(call.memory.0)),
+        libc::SYS_getppid => SyscallAction::Return(i64::from(parent_pid(world, process))),
         libc::SYS_set_tid_address => {
-            let result = Some(shown(call.memory.0));
-            world.thread_mut(call.thread).clear_tid_at = call.args[0];
-            Answer::PassAndAmend(Amend {
+            let result = Some(to_virtual(call.memory.0));
+            world.thread_mut(call.thread).clear_child_tid = call.args[0];
+            SyscallAction::PassWithFixups(Fixups {
                 result,
-                ..Amend::default()
+                ..Fixups::default()
             })
         }
-        libc::SYS_getpriority | libc::SYS_setpriority => translate(world, call, 1),
-        _ => translate(world, call, 0),
+        libc::SYS_getpriority | libc::SYS_setpriority => translate_pid_arg(world, call, 1),
+        _ => translate_pid_arg(world, call, 0),
     }
 }
 
 /// Returns the virtual PID of the process's parent.
-pub(super) fn parent(world: &World, process: &Process) -> i32 {
+pub(super) fn parent_pid(world: &World, process: &Process) -> i32 {
     let parent = process.parent.and_then(|id| world.processes.get(&id));
-    parent.map_or(NOBODY, |p| world.ids.to_virtual(p.tid).unwrap_or(p.tid))
+    parent.map_or(INIT_PID, |p| world.ids.to_virtual(p.tid).unwrap_or(p.tid))
 }
 
 /// Translates the virtual ID in argument `index` to the real ID and passes the call to the kernel.
-fn translate(world: &World, call: &Call, index: usize) -> Answer {
-    let given = call.int(index);
-    if given <= 0 {
-        return Answer::Pass;
+fn translate_pid_arg(world: &World, call: &Syscall, index: usize) -> SyscallAction {
+    let virtual_id = call.int_arg(index);
+    if virtual_id <= 0 {
+        return SyscallAction::PassThrough;
     }
-    let Some(real) = world.ids.meant_by(world.node_of(call.thread), given) else {
-        return error(libc::ESRCH);
+    let Some(real) = world
+        .ids
+        .resolve_in_node(world.node_index(call.thread), virtual_id)
+    else {
+        return fail_with(libc::ESRCH);
     };
     let mut registers = world.thread(call.thread).registers;
-    registers.set_arg(index, world.ids.inner(real) as u64);
+    registers.set_arg(index, world.ids.to_namespace_id(real) as u64);
     set_registers(call.memory.0, &registers);
-    let mut amend = Amend::default();
+    let mut amend = Fixups::default();
     amend.args[index] = Some(call.args[index]);
-    Answer::PassAndAmend(amend)
+    SyscallAction::PassWithFixups(amend)
 }

@@ -6,89 +6,92 @@ use std::rc::Rc;
 
 use libc::c_short;
 
-use super::{Call, inside};
+use super::{Syscall, inside};
 use crate::arch::legacy;
 use crate::raw::descriptors;
 use crate::world::World;
-use crate::world::table::Watched;
+use crate::world::table::WatchedFd;
 
 /// A probe for the state of one of the tracee's descriptors.
 #[derive(Debug)]
-pub(super) struct Look {
+pub(super) struct FdProbe {
     fd: i32,
-    way: Way,
+    method: ProbeMethod,
 }
 
 #[derive(Debug)]
-enum Way {
+enum ProbeMethod {
     /// Uses a duplicate of the descriptor in the tracer. `None` if it could not be duplicated.
-    Outside(Option<Rc<OwnedFd>>),
+    Duplicate(Option<Rc<OwnedFd>>),
     /// Injects system calls into the tracee.
-    Inside,
+    Inject,
 }
 
-impl Look {
+impl FdProbe {
     /// Creates a probe for the caller's descriptor `fd`. A blocked call keeps the open file that it
     /// started with, even if the descriptor has since been closed or reused.
-    pub(super) fn at(world: &World, call: &Call, fd: i32) -> Self {
-        let way = if world.looks_from_outside(call.thread) {
-            Way::Outside(Self::second(world, call, fd))
+    pub(super) fn new(world: &World, call: &Syscall, fd: i32) -> Self {
+        let method = if world.can_poll_directly(call.thread) {
+            ProbeMethod::Duplicate(Self::duplicate_fd(world, call, fd))
         } else {
-            Way::Inside
+            ProbeMethod::Inject
         };
-        Self { fd, way }
+        Self { fd, method }
     }
 
-    fn second(world: &World, call: &Call, fd: i32) -> Option<Rc<OwnedFd>> {
-        let watched = &world.thread(call.thread).watched;
-        if let Some(held) = watched.iter().find(|held| call.again && held.fd == fd) {
+    fn duplicate_fd(world: &World, call: &Syscall, fd: i32) -> Option<Rc<OwnedFd>> {
+        let watched = &world.thread(call.thread).watched_fds;
+        if let Some(held) = watched.iter().find(|held| call.is_retry && held.fd == fd) {
             return Some(Rc::clone(&held.descriptor));
         }
-        let handle = world.process_of(call.thread).handle.as_ref()?;
+        let pidfd = world.thread_process(call.thread).pidfd.as_ref()?;
         world
-            .check_resources(descriptors::borrow(handle, fd))
+            .check_resources(descriptors::pidfd_getfd(pidfd, fd))
             .map(Rc::new)
     }
 
     /// Polls for the `wanted` events. Returns `POLLNVAL` if the descriptor does not exist.
-    pub(super) fn events(&self, world: &mut World, call: &Call, wanted: c_short) -> c_short {
-        match &self.way {
-            Way::Outside(Some(descriptor)) => descriptors::events(descriptor, wanted),
-            Way::Outside(None) => libc::POLLNVAL,
-            Way::Inside => inside::events(world, call, self.fd, wanted),
+    pub(super) fn poll(&self, world: &mut World, call: &Syscall, wanted: c_short) -> c_short {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => descriptors::poll(descriptor, wanted),
+            ProbeMethod::Duplicate(None) => libc::POLLNVAL,
+            ProbeMethod::Inject => inside::poll_fd(world, call, self.fd, wanted),
         }
     }
 
     /// Returns whether I/O returns immediately, because the descriptor is non-blocking or invalid.
-    pub(super) fn never_waits(&self, world: &mut World, call: &Call) -> bool {
-        match &self.way {
-            Way::Outside(Some(descriptor)) => descriptors::is_nonblocking(descriptor),
-            Way::Outside(None) => true,
-            Way::Inside => inside::never_waits(world, call, self.fd),
+    pub(super) fn is_nonblocking(&self, world: &mut World, call: &Syscall) -> bool {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => descriptors::is_nonblocking(descriptor),
+            ProbeMethod::Duplicate(None) => true,
+            ProbeMethod::Inject => inside::is_nonblocking(world, call, self.fd),
         }
     }
 
     /// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
-    pub(super) fn kind_of_socket(&self, world: &mut World, call: &Call) -> i32 {
-        match &self.way {
-            Way::Outside(Some(descriptor)) => descriptors::kind_of_socket(descriptor),
-            Way::Outside(None) => 0,
-            Way::Inside => inside::kind_of_socket(world, call, self.fd),
+    pub(super) fn socket_type(&self, world: &mut World, call: &Syscall) -> i32 {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => descriptors::socket_type(descriptor),
+            ProbeMethod::Duplicate(None) => 0,
+            ProbeMethod::Inject => inside::socket_type(world, call, self.fd),
         }
     }
 
-    /// Fetches up to `most` ready events from an epoll descriptor. Fails with `EBADF` if the tracer
-    /// has no duplicate of it.
-    pub(super) fn epoll_events(&self, most: usize) -> std::io::Result<(Vec<u8>, usize)> {
-        match &self.way {
-            Way::Outside(Some(descriptor)) => descriptors::epoll_events(descriptor, most),
+    /// Fetches up to `max_events` ready events from an epoll descriptor without blocking. Returns
+    /// the raw `epoll_event` array and the number of events. Fails with `EBADF` if the tracer has
+    /// no duplicate of the descriptor.
+    pub(super) fn epoll_wait(&self, max_events: usize) -> std::io::Result<(Vec<u8>, usize)> {
+        match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => {
+                descriptors::epoll_wait(descriptor, max_events)
+            }
             _ => Err(std::io::Error::from_raw_os_error(libc::EBADF)),
         }
     }
 
     /// Converts the probe into a watch for `events`. Returns `None` if the tracer has no duplicate.
-    pub(super) fn watch(self, events: c_short) -> Option<Watched> {
-        Some(Watched {
+    pub(super) fn into_watch(self, events: c_short) -> Option<WatchedFd> {
+        Some(WatchedFd {
             fd: self.fd,
             events,
             descriptor: self.into_descriptor()?,
@@ -97,18 +100,19 @@ impl Look {
 
     /// Returns the tracer's duplicate of the descriptor, if any.
     pub(super) fn into_descriptor(self) -> Option<Rc<OwnedFd>> {
-        match self.way {
-            Way::Outside(descriptor) => descriptor,
-            Way::Inside => None,
+        match self.method {
+            ProbeMethod::Duplicate(descriptor) => descriptor,
+            ProbeMethod::Inject => None,
         }
     }
 }
 
-/// Charges a repeated lookup of the same path as an empty poll if nothing has happened in between.
-pub(super) fn at_file(world: &mut World, call: &Call) {
-    let is_look = match call.number {
-        legacy::SYS_open => call.int(1) & libc::O_ACCMODE == libc::O_RDONLY,
-        libc::SYS_openat => call.int(2) & libc::O_ACCMODE == libc::O_RDONLY,
+/// Charges virtual time when a process repeatedly looks up the same path, so that polling for a
+/// file advances the clock.
+pub(super) fn charge_repeated_lookup(world: &mut World, call: &Syscall) {
+    let is_lookup = match call.number {
+        legacy::SYS_open => call.int_arg(1) & libc::O_ACCMODE == libc::O_RDONLY,
+        libc::SYS_openat => call.int_arg(2) & libc::O_ACCMODE == libc::O_RDONLY,
         legacy::SYS_stat
         | legacy::SYS_lstat
         | libc::SYS_newfstatat
@@ -122,16 +126,19 @@ pub(super) fn at_file(world: &mut World, call: &Call) {
     let path = call
         .path
         .as_ref()
-        .filter(|path| is_look && !path.is_empty());
+        .filter(|path| is_lookup && !path.is_empty());
     if let Some(path) = path
-        && world.process_of_mut(call.thread).looks.repeats(path)
+        && world
+            .thread_process_mut(call.thread)
+            .poll_backoff
+            .record_lookup(path)
     {
-        world.spend_on_idle_look(call.thread);
+        world.charge_empty_poll(call.thread);
     }
 }
 
 /// Returns the target of a descriptor's `/proc` link: a path, or a name such as `pipe:[123]`.
-pub(super) fn name(call: &Call, fd: i32) -> Vec<u8> {
+pub(super) fn fd_target(call: &Syscall, fd: i32) -> Vec<u8> {
     use std::os::unix::ffi::OsStringExt;
     let link = std::fs::read_link(format!("/proc/{}/fd/{fd}", call.memory.0));
     link.map(|path| path.into_os_string().into_vec())
@@ -139,14 +146,14 @@ pub(super) fn name(call: &Call, fd: i32) -> Vec<u8> {
 }
 
 /// Returns whether a descriptor that has a path refers to a FIFO.
-pub(super) fn is_named_pipe(call: &Call, fd: i32) -> bool {
+pub(super) fn is_fifo(call: &Syscall, fd: i32) -> bool {
     use std::os::unix::fs::FileTypeExt;
-    let found = std::fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0));
-    found.is_ok_and(|file| file.file_type().is_fifo())
+    let metadata = std::fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0));
+    metadata.is_ok_and(|file| file.file_type().is_fifo())
 }
 
 /// Returns the `eventfd-id` of a descriptor, or `None` if it is not an eventfd.
-pub(crate) fn identity(process: i32, fd: i32) -> Option<String> {
+pub(crate) fn eventfd_id(process: i32, fd: i32) -> Option<String> {
     let info = std::fs::read_to_string(format!("/proc/{process}/fdinfo/{fd}")).ok()?;
     let id = info
         .lines()

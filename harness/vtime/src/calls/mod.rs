@@ -25,79 +25,79 @@ mod writes;
 
 use crate::arch::legacy;
 use crate::command::TimeNs;
-use crate::memory::Memory;
+use crate::memory::TraceeMemory;
 use crate::world::World;
-use crate::world::table::{Amend, ThreadId, Wait};
+use crate::world::table::{Fixups, ThreadId, WaitReason};
 
 /// The action to take for a trapped system call.
 #[derive(Debug)]
-pub(crate) enum Answer {
+pub(crate) enum SyscallAction {
     /// Skip the call and return this value. A negative value is a negated errno.
     Return(i64),
     /// Let the kernel execute the call.
-    Pass,
-    /// Let the kernel execute the call, then amend its arguments or results on exit.
-    PassAndAmend(Amend),
+    PassThrough,
+    /// Let the kernel execute the call, then fix up its arguments or results on exit.
+    PassWithFixups(Fixups),
     /// Block the thread, with an optional deadline.
-    Wait(Wait, Option<TimeNs>),
+    Block(WaitReason, Option<TimeNs>),
     /// Return 0 and yield to other threads.
-    GiveWay,
+    Yield,
     /// The thread exits.
-    End,
+    ExitThread,
     /// The whole process exits.
-    EndProcess,
+    ExitProcess,
 }
 
-/// Returns an answer that fails the call with errno `number`.
-pub(crate) fn error(number: i32) -> Answer {
-    Answer::Return(-i64::from(number))
+/// Returns an action that fails the call with `errno`.
+pub(crate) fn fail_with(errno: i32) -> SyscallAction {
+    SyscallAction::Return(-i64::from(errno))
 }
 
 /// A system call that a tracee is entering.
 #[derive(Debug, Clone)]
-pub(crate) struct Call {
+pub(crate) struct Syscall {
     pub(crate) thread: ThreadId,
     pub(crate) number: i64,
     pub(crate) args: [u64; 6],
-    pub(crate) memory: Memory,
+    pub(crate) memory: TraceeMemory,
     /// Whether the thread has already blocked in this call.
-    pub(crate) again: bool,
+    pub(crate) is_retry: bool,
     /// The call's first path argument, if any.
     pub(crate) path: Option<Vec<u8>>,
 }
 
-impl Call {
-    fn of(world: &World, id: ThreadId, again: bool) -> Self {
+impl Syscall {
+    fn from_thread(world: &World, id: ThreadId, is_retry: bool) -> Self {
         let thread = world.thread(id);
-        let (number, memory) = (thread.registers.call(), Memory(thread.tid));
+        let (number, memory) = (thread.registers.syscall_number(), TraceeMemory(thread.tid));
         let args = std::array::from_fn(|index| thread.registers.arg(index));
-        let path_at = shared::paths_of(number).first().copied();
+        let path_index = shared::path_arg_indices(number).first().copied();
         Self {
             thread: id,
             number,
             args,
             memory,
-            again,
-            path: path_at.and_then(|index| memory.text(args[index])),
+            is_retry,
+            path: path_index.and_then(|index| memory.read_c_string(args[index])),
         }
     }
 
     /// Returns argument `index` as a C `int`.
     #[expect(
         clippy::cast_possible_truncation,
-        reason = "the kernel takes the low half"
+        reason = "the kernel uses only the low 32 bits"
     )]
-    pub(crate) fn int(&self, index: usize) -> i32 {
+    pub(crate) fn int_arg(&self, index: usize) -> i32 {
         self.args[index] as i32
     }
 }
 
 /// Dispatches the system call that a thread is entering to its handler.
-pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
-    let call = Call::of(world, id, again);
-    look::at_file(world, &call);
-    if let Some(moved) = shared::moved(world, &call) {
-        return metadata::after(&call, moved);
+pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> SyscallAction {
+    let call = Syscall::from_thread(world, id, is_retry);
+    look::charge_repeated_lookup(world, &call);
+    if let Some(redirected) = shared::redirect(world, &call) {
+        return metadata::pass_and_amend(&call, redirected);
     }
     match call.number {
         libc::SYS_clock_gettime
@@ -105,31 +105,31 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
         | legacy::SYS_time
         | libc::SYS_clock_getres
         | libc::SYS_times
-        | libc::SYS_getrusage => clocks::answer(world, &call),
+        | libc::SYS_getrusage => clocks::handle(world, &call),
         libc::SYS_nanosleep | libc::SYS_clock_nanosleep | libc::SYS_sched_yield => {
-            sleeps::answer(world, &call)
+            sleeps::handle(world, &call)
         }
-        libc::SYS_futex => futexes::answer(world, &call),
+        libc::SYS_futex => futexes::handle(world, &call),
         legacy::SYS_poll
         | libc::SYS_ppoll
         | legacy::SYS_select
         | libc::SYS_pselect6
         | legacy::SYS_epoll_wait
         | libc::SYS_epoll_pwait
-        | libc::SYS_epoll_pwait2 => ready::answer(world, &call),
+        | libc::SYS_epoll_pwait2 => ready::handle(world, &call),
         libc::SYS_read
         | libc::SYS_readv
         | libc::SYS_recvfrom
         | libc::SYS_recvmsg
         | libc::SYS_accept
-        | libc::SYS_accept4 => transfer::answer(world, &call),
-        libc::SYS_write => writes::answer(world, &call),
+        | libc::SYS_accept4 => transfer::handle(world, &call),
+        libc::SYS_write => writes::handle(world, &call),
         libc::SYS_openat | legacy::SYS_open | legacy::SYS_readlink | libc::SYS_readlinkat => {
-            files::answer(world, &call)
+            files::handle(world, &call)
         }
-        libc::SYS_exit => Answer::End,
-        libc::SYS_exit_group => Answer::EndProcess,
-        libc::SYS_wait4 | libc::SYS_waitid => children::answer(world, &call),
+        libc::SYS_exit => SyscallAction::ExitThread,
+        libc::SYS_exit_group => SyscallAction::ExitProcess,
+        libc::SYS_wait4 | libc::SYS_waitid => children::handle(world, &call),
         libc::SYS_kill
         | libc::SYS_tkill
         | libc::SYS_tgkill
@@ -141,7 +141,7 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
         | libc::SYS_rt_sigaction
         | libc::SYS_rt_sigsuspend
         | libc::SYS_rt_sigtimedwait
-        | legacy::SYS_pause => signals::answer(world, &call),
+        | legacy::SYS_pause => signals::handle(world, &call),
         libc::SYS_timerfd_create
         | libc::SYS_timerfd_settime
         | libc::SYS_timerfd_gettime
@@ -152,19 +152,19 @@ pub(crate) fn answer(world: &mut World, id: ThreadId, again: bool) -> Answer {
         | libc::SYS_timer_delete
         | libc::SYS_setitimer
         | libc::SYS_getitimer
-        | legacy::SYS_alarm => timers::answer(world, &call),
+        | legacy::SYS_alarm => timers::handle(world, &call),
         libc::SYS_getrandom
         | libc::SYS_sysinfo
         | libc::SYS_getcpu
         | libc::SYS_sched_getaffinity
         | libc::SYS_sched_setaffinity
-        | libc::SYS_socket => machine::answer(world, &call),
-        _ => other(world, &call),
+        | libc::SYS_socket => machine::handle(world, &call),
+        _ => dispatch_misc(world, &call),
     }
 }
 
 /// Dispatches system calls for files, locks, System V and POSIX IPC, and process IDs.
-fn other(world: &mut World, call: &Call) -> Answer {
+fn dispatch_misc(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.number {
         legacy::SYS_stat
         | libc::SYS_fstat
@@ -172,7 +172,7 @@ fn other(world: &mut World, call: &Call) -> Answer {
         | libc::SYS_newfstatat
         | libc::SYS_statx
         | libc::SYS_statfs
-        | libc::SYS_fstatfs => metadata::answer(world, call),
+        | libc::SYS_fstatfs => metadata::handle(world, call),
         libc::SYS_flock
         | libc::SYS_fcntl
         | libc::SYS_msgrcv
@@ -180,7 +180,7 @@ fn other(world: &mut World, call: &Call) -> Answer {
         | libc::SYS_mq_timedsend
         | libc::SYS_mq_timedreceive
         | libc::SYS_semop
-        | libc::SYS_semtimedop => attempts::answer(world, call),
+        | libc::SYS_semtimedop => attempts::handle(world, call),
         legacy::SYS_access
         | libc::SYS_faccessat
         | libc::SYS_faccessat2
@@ -190,12 +190,12 @@ fn other(world: &mut World, call: &Call) -> Answer {
         | libc::SYS_unlinkat
         | legacy::SYS_rename
         | libc::SYS_renameat
-        | libc::SYS_renameat2 => Answer::Pass,
+        | libc::SYS_renameat2 => SyscallAction::PassThrough,
         legacy::SYS_getpgrp
         | libc::SYS_getpgid
         | libc::SYS_setpgid
         | libc::SYS_getsid
-        | libc::SYS_setsid => groups::answer(world, call),
-        _ => identity::answer(world, call),
+        | libc::SYS_setsid => groups::handle(world, call),
+        _ => identity::handle(world, call),
     }
 }

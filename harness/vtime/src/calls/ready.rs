@@ -2,82 +2,84 @@
 
 use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
 
-use super::inside::{MOST_DESCRIPTORS, set_bytes};
-use super::look::Look;
-use super::{Answer, Call, error, inside, transfer};
+use super::inside::{MAX_POLL_FDS, fd_set_size};
+use super::look::FdProbe;
+use super::{Syscall, SyscallAction, fail_with, inside, transfer};
 use crate::arch::legacy;
 use crate::command::TimeNs;
-use crate::raw::trace::pending;
+use crate::raw::trace::pending_signals;
 use crate::world::World;
-use crate::world::table::{ThreadId, Wait, Watched};
+use crate::world::table::{ThreadId, WaitReason, WatchedFd};
 
 const POLLFD_BYTES: usize = 8;
-const MOST_EVENTS: usize = 1024;
+const MAX_EPOLL_EVENTS: usize = 1024;
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
-    if let Some(blocked) = world.own_mask(call.thread)
-        && pending(call.memory.0) & !blocked != 0
+/// Handles `poll`, `select`, `epoll_wait` and their variants. Blocks the thread if no descriptor is
+/// ready and the timeout is not zero.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    if let Some(blocked) = world.temporary_signal_mask(call.thread)
+        && pending_signals(call.memory.0) & !blocked != 0
     {
         // An unblocked signal is pending, so the kernel runs its handler and returns at once.
-        return Answer::Pass;
+        return SyscallAction::PassThrough;
     }
     let mut watched = Vec::new();
-    match look(world, call, &mut watched) {
-        Err(number) => error(number),
+    match poll_nonblocking(world, call, &mut watched) {
+        Err(errno) => fail_with(errno),
         Ok(0) => {
             // If any descriptor could not be duplicated, watch none. Only retrying the call can
             // then detect readiness.
-            world.thread_mut(call.thread).watched = watched
+            world.thread_mut(call.thread).watched_fds = watched
                 .into_iter()
                 .collect::<Option<_>>()
                 .unwrap_or_default();
             wait(world, call)
         }
         Ok(count) => {
-            world.process_of_mut(call.thread).looks.found();
-            Answer::Return(count)
+            world.thread_process_mut(call.thread).poll_backoff.reset();
+            SyscallAction::Return(count)
         }
     }
 }
 
 /// The outcome of rechecking a blocked system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum WaitProgress {
     /// The call is still blocked.
-    NotYet,
+    Pending,
     /// The call completes with this return value.
-    Result(i64),
+    Complete(i64),
     /// Handle the call again once the thread is scheduled. Another thread may take the data first.
-    AnswerAgain,
+    Retry,
 }
 
 /// Checks whether a thread's wait for I/O can complete, and writes any ready events to the tracee.
-pub(crate) fn end_of_wait(world: &mut World, id: ThreadId) -> End {
-    let call = Call::of(world, id, true);
-    let found = match call.number {
+pub(crate) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
+    let call = Syscall::from_thread(world, id, true);
+    let result = match call.number {
         legacy::SYS_poll
         | libc::SYS_ppoll
         | legacy::SYS_select
         | libc::SYS_pselect6
         | legacy::SYS_epoll_wait
         | libc::SYS_epoll_pwait
-        | libc::SYS_epoll_pwait2 => look(world, &call, &mut Vec::new()),
-        _ if transfer::is_ready(world, &call) => return End::AnswerAgain,
+        | libc::SYS_epoll_pwait2 => poll_nonblocking(world, &call, &mut Vec::new()),
+        _ if transfer::is_ready(world, &call) => return WaitProgress::Retry,
         _ => Ok(0),
     };
-    match found {
-        Ok(0) => End::NotYet,
-        Ok(count) => End::Result(count),
-        Err(number) => End::Result(-i64::from(number)),
+    match result {
+        Ok(0) => WaitProgress::Pending,
+        Ok(count) => WaitProgress::Complete(count),
+        Err(errno) => WaitProgress::Complete(-i64::from(errno)),
     }
 }
 
 /// Clears the `select` descriptor sets after a timeout, to report that nothing is ready.
-pub(crate) fn clear_results(world: &World, id: ThreadId) {
-    let call = Call::of(world, id, true);
+pub(crate) fn clear_fd_sets(world: &World, id: ThreadId) {
+    let call = Syscall::from_thread(world, id, true);
     match call.number {
         legacy::SYS_select | libc::SYS_pselect6 => {
-            let bytes = set_bytes(&call);
+            let bytes = fd_set_size(&call);
             for at in call.args[1..4].iter().filter(|at| **at != 0) {
                 call.memory.write(*at, &vec![0; bytes]);
             }
@@ -88,25 +90,29 @@ pub(crate) fn clear_results(world: &World, id: ThreadId) {
 
 /// Writes the remaining time to the timeout argument of `select`, `pselect6` or `ppoll`, as the
 /// kernel does.
-pub(crate) fn tell_time_left(world: &World, id: ThreadId) {
-    let call = Call::of(world, id, true);
-    let Some(until_ns) = world.thread(id).until_ns else {
+pub(crate) fn write_remaining_timeout(world: &World, id: ThreadId) {
+    let call = Syscall::from_thread(world, id, true);
+    let Some(deadline_ns) = world.thread(id).deadline_ns else {
         return;
     };
-    let left_ns = until_ns.saturating_sub(world.process_of(id).local_ns);
+    let remaining_ns = deadline_ns.saturating_sub(world.thread_process(id).local_ns);
     match call.number {
-        legacy::SYS_select => call.memory.write_timeval(call.args[4], left_ns),
-        libc::SYS_pselect6 => call.memory.write_timespec(call.args[4], left_ns),
-        libc::SYS_ppoll => call.memory.write_timespec(call.args[2], left_ns),
+        legacy::SYS_select => call.memory.write_timeval(call.args[4], remaining_ns),
+        libc::SYS_pselect6 => call.memory.write_timespec(call.args[4], remaining_ns),
+        libc::SYS_ppoll => call.memory.write_timespec(call.args[2], remaining_ns),
         _ => true,
     };
 }
 
 /// Polls without blocking and writes the results to the tracee. Returns the number of ready
 /// descriptors, or an errno. Adds the descriptors to `watched` in case the call has to block.
-fn look(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
-    if !world.looks_from_outside(call.thread) {
-        return inside::look(world, call);
+fn poll_nonblocking(
+    world: &mut World,
+    call: &Syscall,
+    watched: &mut WatchList,
+) -> Result<i64, i32> {
+    if !world.can_poll_directly(call.thread) {
+        return inside::poll_nonblocking(world, call);
     }
     match call.number {
         legacy::SYS_poll | libc::SYS_ppoll => poll(world, call, watched),
@@ -116,41 +122,41 @@ fn look(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32>
 }
 
 /// The descriptors to watch, with `None` for each one that cannot be watched.
-type Watch = Vec<Option<Watched>>;
+type WatchList = Vec<Option<WatchedFd>>;
 
-fn poll(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
+fn poll(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
     let count = call.args[1] as usize;
-    if count > MOST_DESCRIPTORS {
+    if count > MAX_POLL_FDS {
         return Err(libc::EINVAL);
     }
     let mut entries = call
         .memory
-        .block(call.args[0], count * POLLFD_BYTES)
+        .read_vec(call.args[0], count * POLLFD_BYTES)
         .ok_or(libc::EFAULT)?;
     let (mut ready, mut is_changed) = (0, false);
     for entry in entries.chunks_exact_mut(POLLFD_BYTES) {
         let fd = i32::from_le_bytes([entry[0], entry[1], entry[2], entry[3]]);
         let wanted = i16::from_le_bytes([entry[4], entry[5]]);
-        let found = if fd < 0 {
+        let revents = if fd < 0 {
             0
         } else {
-            let look = Look::at(world, call, fd);
-            let found = look.events(world, call, wanted);
-            watched.push(look.watch(wanted));
-            found
+            let probe = FdProbe::new(world, call, fd);
+            let revents = probe.poll(world, call, wanted);
+            watched.push(probe.into_watch(wanted));
+            revents
         };
-        is_changed |= entry[6..] != found.to_le_bytes();
-        entry[6..].copy_from_slice(&found.to_le_bytes());
-        ready += i64::from(found != 0);
+        is_changed |= entry[6..] != revents.to_le_bytes();
+        entry[6..].copy_from_slice(&revents.to_le_bytes());
+        ready += i64::from(revents != 0);
     }
-    if is_changed && (ready > 0 || !call.again) {
+    if is_changed && (ready > 0 || !call.is_retry) {
         call.memory.write(call.args[0], &entries);
     }
     Ok(ready)
 }
 
-fn select(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
-    let count = (call.args[0] as usize).min(MOST_DESCRIPTORS);
+fn select(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
+    let count = (call.args[0] as usize).min(MAX_POLL_FDS);
     let kinds = [
         (POLLIN, POLLIN | POLLHUP | POLLERR),
         (POLLOUT, POLLOUT | POLLERR),
@@ -158,48 +164,48 @@ fn select(world: &mut World, call: &Call, watched: &mut Watch) -> Result<i64, i3
     ];
     let mut results = Vec::new();
     let mut ready = 0;
-    for (at, (wanted, counts)) in call.args[1..4].iter().zip(kinds) {
+    for (at, (wanted, ready_mask)) in call.args[1..4].iter().zip(kinds) {
         if *at == 0 {
             continue;
         }
-        let asked = call
+        let requested = call
             .memory
-            .block(*at, set_bytes(call))
+            .read_vec(*at, fd_set_size(call))
             .ok_or(libc::EFAULT)?;
-        let mut found = vec![0u8; asked.len()];
-        for fd in (0..count).filter(|fd| asked[fd / 8] >> (fd % 8) & 1 == 1) {
-            let look = Look::at(world, call, fd as i32);
-            let events = look.events(world, call, wanted);
-            watched.push(look.watch(wanted));
+        let mut ready_set = vec![0u8; requested.len()];
+        for fd in (0..count).filter(|fd| requested[fd / 8] >> (fd % 8) & 1 == 1) {
+            let probe = FdProbe::new(world, call, fd as i32);
+            let events = probe.poll(world, call, wanted);
+            watched.push(probe.into_watch(wanted));
             if events & POLLNVAL != 0 {
                 return Err(libc::EBADF);
             }
-            if events & counts != 0 {
-                found[fd / 8] |= 1 << (fd % 8);
+            if events & ready_mask != 0 {
+                ready_set[fd / 8] |= 1 << (fd % 8);
                 ready += 1;
             }
         }
-        results.push((*at, found));
+        results.push((*at, ready_set));
     }
     if ready > 0 {
-        for (at, found) in results {
-            call.memory.write(at, &found);
+        for (at, ready_set) in results {
+            call.memory.write(at, &ready_set);
         }
     }
     Ok(ready)
 }
 
-fn epoll(world: &World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
-    let most = call.int(2);
-    if most <= 0 {
+fn epoll(world: &World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
+    let max_events = call.int_arg(2);
+    if max_events <= 0 {
         return Err(libc::EINVAL);
     }
-    let most = (most as usize).min(MOST_EVENTS);
-    let look = Look::at(world, call, call.int(0));
-    let (bytes, count) = look
-        .epoll_events(most)
+    let max_events = (max_events as usize).min(MAX_EPOLL_EVENTS);
+    let probe = FdProbe::new(world, call, call.int_arg(0));
+    let (bytes, count) = probe
+        .epoll_wait(max_events)
         .map_err(|e| e.raw_os_error().unwrap_or(libc::EINVAL))?;
-    watched.push(look.watch(POLLIN));
+    watched.push(probe.into_watch(POLLIN));
     if call.memory.write(call.args[1], &bytes) {
         Ok(count as i64)
     } else {
@@ -208,45 +214,45 @@ fn epoll(world: &World, call: &Call, watched: &mut Watch) -> Result<i64, i32> {
 }
 
 /// Handles a call with no ready descriptors: blocks the thread unless the timeout is zero.
-fn wait(world: &mut World, call: &Call) -> Answer {
+fn wait(world: &mut World, call: &Syscall) -> SyscallAction {
     let id = call.thread;
-    if call.again {
-        let until_ns = world.thread(id).until_ns;
-        return Answer::Wait(Wait::Io, until_ns);
+    if call.is_retry {
+        let deadline_ns = world.thread(id).deadline_ns;
+        return SyscallAction::Block(WaitReason::Io, deadline_ns);
     }
     match timeout(call) {
-        Err(()) => error(libc::EINVAL),
+        Err(()) => fail_with(libc::EINVAL),
         Ok(Some(0)) => {
             if let legacy::SYS_select | libc::SYS_pselect6 = call.number {
-                clear_results(world, id);
+                clear_fd_sets(world, id);
             }
-            world.spend_on_idle_look(id);
-            Answer::Return(0)
+            world.charge_empty_poll(id);
+            SyscallAction::Return(0)
         }
-        Ok(lasting_ns) => {
-            world.process_of_mut(id).looks.found();
-            let until_ns = lasting_ns.map(|ns| world.after_ns(id, ns));
-            Answer::Wait(Wait::Io, until_ns)
+        Ok(timeout_ns) => {
+            world.thread_process_mut(id).poll_backoff.reset();
+            let deadline_ns = timeout_ns.map(|ns| world.relative_deadline_ns(id, ns));
+            SyscallAction::Block(WaitReason::Io, deadline_ns)
         }
     }
 }
 
 /// Returns the call's timeout in nanoseconds, or `None` if it waits indefinitely.
-fn timeout(call: &Call) -> Result<Option<TimeNs>, ()> {
+fn timeout(call: &Syscall) -> Result<Option<TimeNs>, ()> {
     let timespec = |at: u64| match at {
         0 => Ok(None),
-        at => call.memory.timespec_ns(at).map(Some).ok_or(()),
+        at => call.memory.read_timespec_ns(at).map(Some).ok_or(()),
     };
     let milliseconds = |ms: i32| Ok(u64::try_from(ms).ok().map(|ms| ms * 1_000_000));
     match call.number {
-        legacy::SYS_poll => milliseconds(call.int(2)),
+        legacy::SYS_poll => milliseconds(call.int_arg(2)),
         libc::SYS_ppoll => timespec(call.args[2]),
         legacy::SYS_select => match call.args[4] {
             0 => Ok(None),
-            at => call.memory.timeval_ns(at).map(Some).ok_or(()),
+            at => call.memory.read_timeval_ns(at).map(Some).ok_or(()),
         },
         libc::SYS_pselect6 => timespec(call.args[4]),
         libc::SYS_epoll_pwait2 => timespec(call.args[3]),
-        _ => milliseconds(call.int(3)),
+        _ => milliseconds(call.int_arg(3)),
     }
 }

@@ -7,20 +7,20 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::Path;
 
-use super::Call;
+use super::Syscall;
 use crate::arch::legacy;
 use crate::image::page;
 use crate::raw::trace::set_registers;
 use crate::world::World;
-use crate::world::table::Amend;
+use crate::world::table::Fixups;
 
-const SHARED: &str = "/dev/shm";
+const SHM_DIR: &str = "/dev/shm";
 
 /// Subdirectory of the node's directory, hidden so that it stays out of ordinary listings.
-const OWN: &str = ".shm";
+const NODE_SHM_DIR: &str = ".shm";
 
 /// Returns the indices of a system call's path arguments.
-pub(super) fn paths_of(call: i64) -> &'static [usize] {
+pub(super) fn path_arg_indices(call: i64) -> &'static [usize] {
     match call {
         legacy::SYS_open
         | legacy::SYS_stat
@@ -43,29 +43,29 @@ pub(super) fn paths_of(call: i64) -> &'static [usize] {
 
 /// Redirects `/dev/shm` paths in a system call to the node's own directory. Returns the arguments
 /// to restore afterwards, or `None` if the call is unchanged.
-pub(super) fn moved(world: &World, call: &Call) -> Option<Amend> {
-    world.process_of(call.thread).page?;
-    let node = &world.nodes[world.node_of(call.thread)];
+pub(super) fn redirect(world: &World, call: &Syscall) -> Option<Fixups> {
+    world.thread_process(call.thread).page?;
+    let node = &world.nodes[world.node_index(call.thread)];
     let mut registers = world.thread(call.thread).registers;
-    let mut amend = Amend::default();
+    let mut amend = Fixups::default();
     let mut at = page::SCRATCH;
-    for (nth, &index) in paths_of(call.number).iter().enumerate() {
+    for (nth, &index) in path_arg_indices(call.number).iter().enumerate() {
         let second;
         let path = if nth == 0 {
             call.path.as_ref()?
         } else {
-            second = call.memory.text(call.args[index])?;
+            second = call.memory.read_c_string(call.args[index])?;
             &second
         };
-        let Ok(rest) = Path::new(OsStr::from_bytes(path)).strip_prefix(SHARED) else {
+        let Ok(rest) = Path::new(OsStr::from_bytes(path)).strip_prefix(SHM_DIR) else {
             continue;
         };
         // If this fails, the tracee's system call fails too.
-        let _made = std::fs::create_dir_all(node.directory.join(OWN));
-        let directory = node.inner_directory().join(OWN);
-        let mut text = directory.join(rest).into_os_string().into_vec();
-        text.push(0);
-        if text.len() > 1024 || !call.memory.write(at, &text) {
+        let _result = std::fs::create_dir_all(node.directory.join(NODE_SHM_DIR));
+        let directory = node.visible_directory().join(NODE_SHM_DIR);
+        let mut new_path = directory.join(rest).into_os_string().into_vec();
+        new_path.push(0);
+        if new_path.len() > 1024 || !call.memory.write(at, &new_path) {
             return None;
         }
         registers.set_arg(index, at);

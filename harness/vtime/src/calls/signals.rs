@@ -1,198 +1,205 @@
 //! System calls that send signals, wait for signals and set signal dispositions.
 
-use super::{Answer, Call, children, error, groups};
+use super::{Syscall, SyscallAction, children, fail_with, groups};
 use crate::arch::legacy;
-use crate::model::signals::Action;
-use crate::raw::trace::{pending, signal_mask};
+use crate::model::signals::SignalAction;
+use crate::raw::trace::{pending_signals, signal_mask};
 use crate::world::World;
-use crate::world::table::{Amend, ProcessId, Sender, Wait};
+use crate::world::table::{Fixups, ProcessId, SiginfoLocation, WaitReason};
 
 const DEFAULT: u64 = libc::SIG_DFL as u64;
 const IGNORE: u64 = libc::SIG_IGN as u64;
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
+/// Handles a signal-related system call.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.number {
         libc::SYS_kill => kill(world, call),
-        libc::SYS_tkill => one_thread(world, call, 0),
-        libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => one_thread(world, call, 1),
-        libc::SYS_rt_sigqueueinfo => match process(world, call, call.int(0)) {
-            Some(to) => send(world, call, to),
-            None => error(libc::ESRCH),
+        libc::SYS_tkill => signal_thread(world, call, 0),
+        libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => signal_thread(world, call, 1),
+        libc::SYS_rt_sigqueueinfo => match find_live_process(world, call, call.int_arg(0)) {
+            Some(to) => signal_process(world, call, to),
+            None => fail_with(libc::ESRCH),
         },
-        libc::SYS_pidfd_send_signal => by_descriptor(world, call),
+        libc::SYS_pidfd_send_signal => pidfd_send_signal(world, call),
         libc::SYS_rt_sigaction => {
-            note_action(world, call);
-            Answer::Pass
+            record_sigaction(world, call);
+            SyscallAction::PassThrough
         }
-        libc::SYS_rt_sigtimedwait => timed_wait(world, call),
+        libc::SYS_rt_sigtimedwait => sigtimedwait(world, call),
         legacy::SYS_signalfd | libc::SYS_signalfd4 => {
-            // A signalfd reports the poller's own signals, so it appears empty to the tracer.
-            world.process_of_mut(call.thread).looks_from_inside = true;
-            Answer::Pass
+            // Polling a signalfd reports the signals of the polling process, so a duplicate in the
+            // tracer would never be ready. Probe through injected calls instead.
+            world.thread_process_mut(call.thread).needs_injected_polls = true;
+            SyscallAction::PassThrough
         }
         // `pause` and `rt_sigsuspend`. The kernel returns at once if a signal is deliverable.
         _ => suspend(world, call),
     }
 }
 
-fn kill(world: &mut World, call: &Call) -> Answer {
-    let (pid, own) = (call.int(0), world.thread(call.thread).process);
-    let caller = &world.processes[&own];
+fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
+    let (pid, caller_id) = (call.int_arg(0), world.thread(call.thread).process);
+    let caller = &world.processes[&caller_id];
     let is_target = |id: &ProcessId| {
         let process = &world.processes[id];
         process.node == caller.node
             && match pid {
                 1.. => world.virtual_pid(*id) == pid,
                 0 => process.group == caller.group,
-                -1 => *id != own,
+                -1 => *id != caller_id,
                 _ => process.group == pid.wrapping_neg(),
             }
     };
     let mut targets: Vec<ProcessId> = world.processes.keys().copied().filter(is_target).collect();
     // Signal the sender last, because it may kill itself.
-    targets.sort_by_key(|id| *id == own);
-    let mut answer = error(libc::ESRCH);
+    targets.sort_by_key(|id| *id == caller_id);
+    let mut answer = fail_with(libc::ESRCH);
     for to in targets {
         // Signalling a zombie succeeds. Killing the node's first process also kills the sender.
-        answer = match world.is_alive(to) && world.is_alive(own) {
-            true => send(world, call, to),
-            false => Answer::Return(0),
+        answer = match world.is_alive(to) && world.is_alive(caller_id) {
+            true => signal_process(world, call, to),
+            false => SyscallAction::Return(0),
         };
     }
     answer
 }
 
-/// Returns the live process with the virtual PID `shown`.
-fn process(world: &World, call: &Call, shown: i32) -> Option<ProcessId> {
-    groups::find(world, call, shown).filter(|id| world.is_alive(*id))
+/// Returns the live process with the virtual PID `pid`.
+fn find_live_process(world: &World, call: &Syscall, pid: i32) -> Option<ProcessId> {
+    groups::find_process(world, call, pid).filter(|id| world.is_alive(*id))
 }
 
 /// Signals a process by injecting the call into the calling thread, so that the receiver sees the
 /// correct sender.
-fn send(world: &mut World, call: &Call, to: ProcessId) -> Answer {
-    let own = world.thread(call.thread).process;
-    let signal = call.int(1);
-    if signal == libc::SIGKILL && to == own {
-        world.send_to_process(to, signal);
-        return Answer::Return(0);
+fn signal_process(world: &mut World, call: &Syscall, to: ProcessId) -> SyscallAction {
+    let caller = world.thread(call.thread).process;
+    let signal = call.int_arg(1);
+    if signal == libc::SIGKILL && to == caller {
+        world.signal_process(to, signal);
+        return SyscallAction::Return(0);
     }
-    let receiver = world.receiver_of(to, signal);
-    let real = world.ids.inner(world.processes[&to].tid) as u64;
+    let receiver = world.choose_signal_receiver(to, signal);
+    let real = world.ids.to_namespace_id(world.processes[&to].tid) as u64;
     let [_, number, info, ..] = call.args;
     let (tid, is_queued) = (
-        receiver.map(|id| world.ids.inner(world.thread(id).tid) as u64),
+        receiver.map(|id| world.ids.to_namespace_id(world.thread(id).tid) as u64),
         call.number == libc::SYS_rt_sigqueueinfo,
     );
-    let (sending, args) = match tid {
+    let (syscall, args) = match tid {
         Some(tid) if is_queued => (libc::SYS_rt_tgsigqueueinfo, [real, tid, number, info, 0, 0]),
         Some(tid) => (libc::SYS_tgkill, [real, tid, number, 0, 0, 0]),
         None => (call.number, [real, number, info, 0, 0, 0]),
     };
-    let result = world.inject(call.thread, sending, args);
+    let result = world.inject(call.thread, syscall, args);
     if result == Some(0) && signal != 0 {
-        world.signal_sent(to, receiver, signal);
+        world.on_signal_sent(to, receiver, signal);
     }
-    Answer::Return(result.unwrap_or(0))
+    SyscallAction::Return(result.unwrap_or(0))
 }
 
-fn one_thread(world: &mut World, call: &Call, index: usize) -> Answer {
+/// Handles a call that signals one thread. Argument `index` holds the virtual thread ID.
+fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallAction {
     let Some(to) = world
         .ids
-        .meant_by(world.node_of(call.thread), call.int(index))
-        .and_then(|real| world.thread_with(real))
+        .resolve_in_node(world.node_index(call.thread), call.int_arg(index))
+        .and_then(|real| world.find_thread_by_tid(real))
     else {
-        return error(libc::ESRCH);
+        return fail_with(libc::ESRCH);
     };
     let mut args = call.args;
-    args[index] = world.ids.inner(world.thread(to).tid) as u64;
+    args[index] = world.ids.to_namespace_id(world.thread(to).tid) as u64;
     if index == 1 {
-        args[0] = world.ids.inner(world.process_of(to).tid) as u64;
+        args[0] = world.ids.to_namespace_id(world.thread_process(to).tid) as u64;
     }
-    let signal = call.int(index + 1);
+    let signal = call.int_arg(index + 1);
     if signal == libc::SIGKILL {
-        world.send_to_process(world.thread(to).process, signal);
-        return Answer::Return(0);
+        world.signal_process(world.thread(to).process, signal);
+        return SyscallAction::Return(0);
     }
     let result = world.inject(call.thread, call.number, args);
     if result == Some(0) && signal != 0 {
-        world.signal_disturbs(to, signal);
+        world.on_thread_signaled(to, signal);
     }
-    Answer::Return(result.unwrap_or(0))
+    SyscallAction::Return(result.unwrap_or(0))
 }
 
 /// Handles `pidfd_send_signal`, resolving the pidfd so that the tracer can track the signal.
-fn by_descriptor(world: &mut World, call: &Call) -> Answer {
-    let real = children::process_of_descriptor(call, call.int(0));
-    let shown = real.and_then(|real| world.ids.to_virtual(real));
-    let Some(to) = shown.and_then(|shown| process(world, call, shown)) else {
-        return Answer::Pass;
+fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
+    let real = children::pidfd_to_pid(call, call.int_arg(0));
+    let virtual_pid = real.and_then(|real| world.ids.to_virtual(real));
+    let Some(to) = virtual_pid.and_then(|pid| find_live_process(world, call, pid)) else {
+        return SyscallAction::PassThrough;
     };
-    let signal = call.int(1);
+    let signal = call.int_arg(1);
     if signal == libc::SIGKILL {
-        world.send_to_process(to, signal);
-        return Answer::Return(0);
+        world.signal_process(to, signal);
+        return SyscallAction::Return(0);
     }
     let result = world.inject(call.thread, call.number, call.args);
     if result == Some(0) && signal != 0 {
-        world.signal_arrived(to, signal);
+        world.on_process_signaled(to, signal);
     }
-    Answer::Return(result.unwrap_or(0))
+    SyscallAction::Return(result.unwrap_or(0))
 }
 
-fn note_action(world: &mut World, call: &Call) {
+fn record_sigaction(world: &mut World, call: &Syscall) {
     let [_, new, ..] = call.args;
     if new == 0 {
         return;
     }
-    let (Some(handler), Some(flags)) = (call.memory.u64(new), call.memory.u64(new + 8)) else {
+    let (Some(handler), Some(flags)) = (call.memory.read_u64(new), call.memory.read_u64(new + 8))
+    else {
         return;
     };
     let action = match handler {
-        DEFAULT => Action::Default,
-        IGNORE => Action::Ignore,
-        _ => Action::Handler {
+        DEFAULT => SignalAction::Default,
+        IGNORE => SignalAction::Ignore,
+        _ => SignalAction::Handler {
             restart: flags & libc::SA_RESTART as u64 != 0,
         },
     };
-    let signal = call.int(0);
+    let signal = call.int_arg(0);
     if (1..=64).contains(&signal) {
         world
-            .process_of_mut(call.thread)
-            .actions
+            .thread_process_mut(call.thread)
+            .signal_actions
             .set(signal, action);
     }
 }
 
-fn timed_wait(world: &World, call: &Call) -> Answer {
-    let wanted = call.memory.u64(call.args[0]).unwrap_or(0);
+fn sigtimedwait(world: &World, call: &Syscall) -> SyscallAction {
+    let wanted = call.memory.read_u64(call.args[0]).unwrap_or(0);
     let blocked = signal_mask(call.memory.0);
-    if pending(call.memory.0) & (wanted | !blocked) != 0 {
+    if pending_signals(call.memory.0) & (wanted | !blocked) != 0 {
         let info = call.args[1];
-        return Answer::PassAndAmend(Amend {
-            sender: (info != 0).then_some(Sender::Info(info)),
-            ..Amend::default()
+        return SyscallAction::PassWithFixups(Fixups {
+            sender: (info != 0).then_some(SiginfoLocation::Siginfo(info)),
+            ..Fixups::default()
         });
     }
-    if call.again {
-        return Answer::Wait(Wait::Signal, world.thread(call.thread).until_ns);
+    if call.is_retry {
+        return SyscallAction::Block(WaitReason::Signal, world.thread(call.thread).deadline_ns);
     }
     if call.args[2] == 0 {
-        return Answer::Wait(Wait::Signal, None);
+        return SyscallAction::Block(WaitReason::Signal, None);
     }
-    match call.memory.timespec_ns(call.args[2]) {
-        Some(0) => error(libc::EAGAIN),
-        Some(ns) => Answer::Wait(Wait::Signal, Some(world.after_ns(call.thread, ns))),
-        None => error(libc::EINVAL),
+    match call.memory.read_timespec_ns(call.args[2]) {
+        Some(0) => fail_with(libc::EAGAIN),
+        Some(ns) => SyscallAction::Block(
+            WaitReason::Signal,
+            Some(world.relative_deadline_ns(call.thread, ns)),
+        ),
+        None => fail_with(libc::EINVAL),
     }
 }
 
-fn suspend(world: &World, call: &Call) -> Answer {
+fn suspend(world: &World, call: &Syscall) -> SyscallAction {
     let mask = world
-        .own_mask(call.thread)
+        .temporary_signal_mask(call.thread)
         .unwrap_or_else(|| signal_mask(call.memory.0));
-    if pending(call.memory.0) & !mask != 0 {
-        Answer::Pass
+    if pending_signals(call.memory.0) & !mask != 0 {
+        SyscallAction::PassThrough
     } else {
-        Answer::Wait(Wait::Signal, None)
+        SyscallAction::Block(WaitReason::Signal, None)
     }
 }

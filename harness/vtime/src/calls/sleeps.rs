@@ -1,52 +1,53 @@
 //! Handles `nanosleep`, `clock_nanosleep` and `sched_yield`.
 
-use super::{Answer, Call, error};
+use super::{Syscall, SyscallAction, fail_with};
 use crate::command::TimeNs;
 use crate::world::World;
-use crate::world::table::{ThreadId, Wait};
+use crate::world::table::{ThreadId, WaitReason};
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
+/// Blocks the thread until its virtual deadline, or yields.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     let id = call.thread;
     match call.number {
-        libc::SYS_nanosleep => match call.memory.timespec_ns(call.args[0]) {
+        libc::SYS_nanosleep => match call.memory.read_timespec_ns(call.args[0]) {
             Some(ns) => {
-                let until_ns = world.after_ns(id, ns);
-                until(world, id, until_ns)
+                let deadline_ns = world.relative_deadline_ns(id, ns);
+                sleep_until(world, id, deadline_ns)
             }
-            None => error(libc::EINVAL),
+            None => fail_with(libc::EINVAL),
         },
         libc::SYS_clock_nanosleep => {
-            let Some(ns) = call.memory.timespec_ns(call.args[2]) else {
-                return error(libc::EINVAL);
+            let Some(ns) = call.memory.read_timespec_ns(call.args[2]) else {
+                return fail_with(libc::EINVAL);
             };
-            let is_moment = call.int(1) & libc::TIMER_ABSTIME != 0;
-            let until_ns = if is_moment {
-                world.when_shown_ns(id, call.int(0), ns)
+            let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
+            let deadline_ns = if is_absolute {
+                world.absolute_deadline_ns(id, call.int_arg(0), ns)
             } else {
-                world.after_ns(id, ns)
+                world.relative_deadline_ns(id, ns)
             };
-            until(world, id, until_ns)
+            sleep_until(world, id, deadline_ns)
         }
-        _ => give_way(world, id),
+        _ => yield_now(world, id),
     }
 }
 
-/// Sleeps until `until_ns`, or just yields if that deadline has already been reached.
-fn until(world: &mut World, id: ThreadId, until_ns: TimeNs) -> Answer {
-    if until_ns <= world.process_of(id).local_ns {
-        give_way(world, id)
+/// Sleeps until `deadline_ns`, or just yields if the deadline has already been reached.
+fn sleep_until(world: &mut World, id: ThreadId, deadline_ns: TimeNs) -> SyscallAction {
+    if deadline_ns <= world.thread_process(id).local_ns {
+        yield_now(world, id)
     } else {
-        Answer::Wait(Wait::Sleep, Some(until_ns))
+        SyscallAction::Block(WaitReason::Sleep, Some(deadline_ns))
     }
 }
 
 /// Yields and charges virtual time, so that threads that only yield still advance the clock.
-fn give_way(world: &mut World, id: ThreadId) -> Answer {
-    world.spend_on_idle_look(id);
-    world.process_of_mut(id).gives_way = true;
+fn yield_now(world: &mut World, id: ThreadId) -> SyscallAction {
+    world.charge_empty_poll(id);
+    world.thread_process_mut(id).has_yielded = true;
     if world.has_ready_sibling(id) {
-        Answer::GiveWay
+        SyscallAction::Yield
     } else {
-        Answer::Return(0)
+        SyscallAction::Return(0)
     }
 }

@@ -1,11 +1,11 @@
 //! Timers that notify through a file descriptor or a signal.
 
-use super::look::{self, Look};
-use super::{Answer, Call, error, inside};
+use super::look::{self, FdProbe};
+use super::{Syscall, SyscallAction, fail_with, inside};
 use crate::arch::legacy;
 use crate::command::TimeNs;
 use crate::model::timers::Timer;
-use crate::raw::descriptors::tick;
+use crate::raw::descriptors::eventfd_add;
 use crate::raw::trace::set_registers;
 use crate::world::World;
 use crate::world::table::{PosixTimer, TimerFd, TimerKey};
@@ -14,92 +14,93 @@ use crate::world::table::{PosixTimer, TimerFd, TimerKey};
 const NOTIFY_NONE: i32 = 1;
 const NOTIFY_THREAD_ID: i32 = 4;
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
+/// Emulates timerfds, POSIX timers, `setitimer`, `getitimer` and `alarm`.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.number {
-        libc::SYS_timerfd_create => create_descriptor(world, call),
-        libc::SYS_timerfd_settime => set_descriptor(world, call),
+        libc::SYS_timerfd_create => timerfd_create(world, call),
+        libc::SYS_timerfd_settime => timerfd_settime(world, call),
         libc::SYS_timerfd_gettime => {
-            let key = TimerKey::Descriptor(world.thread(call.thread).process, call.int(0));
-            tell(world, call, key, call.args[1], Unit::Ns)
+            let key = TimerKey::TimerFd(world.thread(call.thread).process, call.int_arg(0));
+            write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
         }
-        libc::SYS_setitimer | libc::SYS_getitimer => interval_timer(world, call),
+        libc::SYS_setitimer | libc::SYS_getitimer => handle_itimer(world, call),
         legacy::SYS_alarm => alarm(world, call),
-        libc::SYS_timer_create => create(world, call),
-        _ => posix(world, call),
+        libc::SYS_timer_create => timer_create(world, call),
+        _ => handle_posix_timer(world, call),
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Unit {
-    Ns,
-    Us,
+enum TimeFormat {
+    Timespec,
+    Timeval,
 }
 
 /// Creates an eventfd in place of a timerfd. Both are counters that are readable when nonzero.
-fn create_descriptor(world: &World, call: &Call) -> Answer {
+fn timerfd_create(world: &World, call: &Syscall) -> SyscallAction {
     let mut registers = world.thread(call.thread).registers;
-    registers.set_call(libc::SYS_eventfd2);
+    registers.set_syscall_number(libc::SYS_eventfd2);
     registers.set_arg(0, 0);
     set_registers(call.memory.0, &registers);
-    let mut amend = crate::world::table::Amend::default();
+    let mut amend = crate::world::table::Fixups::default();
     amend.args[0] = Some(call.args[0]);
-    Answer::PassAndAmend(amend)
+    SyscallAction::PassWithFixups(amend)
 }
 
-fn set_descriptor(world: &mut World, call: &Call) -> Answer {
-    const ABSOLUTE: i32 = 1;
-    let (fd, id) = (call.int(0), call.thread);
+fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
+    const TFD_TIMER_ABSTIME: i32 = 1;
+    let (fd, id) = (call.int_arg(0), call.thread);
     let process = world.thread(id).process;
-    let key = TimerKey::Descriptor(process, fd);
+    let key = TimerKey::TimerFd(process, fd);
     if call.args[3] != 0 {
-        tell(world, call, key, call.args[3], Unit::Ns);
+        write_timer(world, call, key, call.args[3], TimeFormat::Timespec);
     }
     let (Some(interval_ns), Some(value_ns)) = (
-        call.memory.timespec_ns(call.args[2]),
-        call.memory.timespec_ns(call.args[2] + 16),
+        call.memory.read_timespec_ns(call.args[2]),
+        call.memory.read_timespec_ns(call.args[2] + 16),
     ) else {
-        return error(libc::EINVAL);
+        return fail_with(libc::EINVAL);
     };
-    let identity = look::identity(call.memory.0, fd);
-    let descriptor = if world.looks_from_outside(call.thread) {
-        let Some(descriptor) = Look::at(world, call, fd).into_descriptor() else {
-            return error(libc::EBADF);
+    let identity = look::eventfd_id(call.memory.0, fd);
+    let descriptor = if world.can_poll_directly(call.thread) {
+        let Some(descriptor) = FdProbe::new(world, call, fd).into_descriptor() else {
+            return fail_with(libc::EBADF);
         };
-        tick(&descriptor, 0, true);
+        eventfd_add(&descriptor, 0, true);
         Some(descriptor)
     } else {
-        inside::empty_counter(world, call, fd);
+        inside::drain_eventfd(world, call, fd);
         None
     };
     let timer = TimerFd {
         descriptor,
-        identity,
+        eventfd_id: identity,
     };
     world.process_mut(process).timer_fds.insert(fd, timer);
     // The clock ID is not stored. Infer it: wall-clock timestamps far exceed monotonic ones.
-    let is_wall = value_ns > crate::model::clock::WALL_NS / 2;
+    let is_wall = value_ns > crate::model::clock::WALL_CLOCK_START_NS / 2;
     let clock = if is_wall {
         libc::CLOCK_REALTIME
     } else {
         libc::CLOCK_MONOTONIC
     };
-    let absolute = (call.int(1) & ABSOLUTE != 0).then_some(clock);
-    set(
+    let absolute = (call.int_arg(1) & TFD_TIMER_ABSTIME != 0).then_some(clock);
+    set_timer(
         world,
         call,
         key,
-        Setting {
+        TimerSpec {
             value_ns,
             interval_ns,
             absolute,
         },
     );
-    Answer::Return(0)
+    SyscallAction::Return(0)
 }
 
 /// A timer setting, measured by the node's clocks.
 #[derive(Debug, Clone, Copy)]
-struct Setting {
+struct TimerSpec {
     /// Relative or absolute expiration time. Zero disarms the timer.
     value_ns: u64,
     interval_ns: u64,
@@ -107,17 +108,17 @@ struct Setting {
     absolute: Option<i32>,
 }
 
-fn set(world: &mut World, call: &Call, key: TimerKey, setting: Setting) {
+fn set_timer(world: &mut World, call: &Syscall, key: TimerKey, spec: TimerSpec) {
     let id = call.thread;
-    if setting.value_ns == 0 {
+    if spec.value_ns == 0 {
         world.timers.clear(key);
         return;
     }
-    let next_ns: TimeNs = match setting.absolute {
-        Some(clock) => world.when_shown_ns(id, clock, setting.value_ns),
-        None => world.after_ns(id, setting.value_ns),
+    let next_ns: TimeNs = match spec.absolute {
+        Some(clock) => world.absolute_deadline_ns(id, clock, spec.value_ns),
+        None => world.relative_deadline_ns(id, spec.value_ns),
     };
-    let interval_ns = world.clock_of(id).lasting_ns(setting.interval_ns);
+    let interval_ns = world.node_clock(id).to_world_duration_ns(spec.interval_ns);
     world.timers.set(
         key,
         Timer {
@@ -127,154 +128,162 @@ fn set(world: &mut World, call: &Call, key: TimerKey, setting: Setting) {
     );
 }
 
-/// Writes the timer's interval and remaining time to the tracee's memory at `at`.
-fn tell(world: &World, call: &Call, key: TimerKey, at: u64, unit: Unit) -> Answer {
+/// Writes the timer's interval and remaining time to `address` in the tracee's memory.
+fn write_timer(
+    world: &World,
+    call: &Syscall,
+    key: TimerKey,
+    address: u64,
+    format: TimeFormat,
+) -> SyscallAction {
     let timer = world.timers.get(key);
-    let now_ns = world.process_of(call.thread).local_ns;
+    let now_ns = world.thread_process(call.thread).local_ns;
     let interval_ns = timer.as_ref().map_or(0, |t| t.interval_ns);
     // An armed timer never reports zero remaining time, which would mean that it is disarmed.
-    let left_ns = timer.map_or(0, |t| t.next_ns.saturating_sub(now_ns).max(1_000));
-    let written = match unit {
-        Unit::Ns => {
-            call.memory.write_timespec(at, interval_ns)
-                && call.memory.write_timespec(at + 16, left_ns)
+    let remaining_ns = timer.map_or(0, |t| t.next_ns.saturating_sub(now_ns).max(1_000));
+    let written = match format {
+        TimeFormat::Timespec => {
+            call.memory.write_timespec(address, interval_ns)
+                && call.memory.write_timespec(address + 16, remaining_ns)
         }
-        Unit::Us => {
-            call.memory.write_timeval(at, interval_ns)
-                && call.memory.write_timeval(at + 16, left_ns)
+        TimeFormat::Timeval => {
+            call.memory.write_timeval(address, interval_ns)
+                && call.memory.write_timeval(address + 16, remaining_ns)
         }
     };
     if written {
-        Answer::Return(0)
+        SyscallAction::Return(0)
     } else {
-        error(libc::EFAULT)
+        fail_with(libc::EFAULT)
     }
 }
 
-fn interval_timer(world: &mut World, call: &Call) -> Answer {
-    if call.int(0) != libc::ITIMER_REAL {
-        let node = world.node_of(call.thread);
-        let what = "set a CPU-time timer, which virtual time does not support";
-        world.ledger.note(Some(node), what);
-        return Answer::Return(0);
+fn handle_itimer(world: &mut World, call: &Syscall) -> SyscallAction {
+    if call.int_arg(0) != libc::ITIMER_REAL {
+        let node = world.node_index(call.thread);
+        let message = "set a CPU-time timer, which virtual time does not support";
+        world.diagnostics.record_note(Some(node), message);
+        return SyscallAction::Return(0);
     }
     let key = TimerKey::Alarm(world.thread(call.thread).process);
     if call.number == libc::SYS_getitimer {
-        return tell(world, call, key, call.args[1], Unit::Us);
+        return write_timer(world, call, key, call.args[1], TimeFormat::Timeval);
     }
     if call.args[2] != 0 {
-        tell(world, call, key, call.args[2], Unit::Us);
+        write_timer(world, call, key, call.args[2], TimeFormat::Timeval);
     }
     let (Some(interval_ns), Some(value_ns)) = (
-        call.memory.timeval_ns(call.args[1]),
-        call.memory.timeval_ns(call.args[1] + 16),
+        call.memory.read_timeval_ns(call.args[1]),
+        call.memory.read_timeval_ns(call.args[1] + 16),
     ) else {
-        return error(libc::EINVAL);
+        return fail_with(libc::EINVAL);
     };
-    set(
+    set_timer(
         world,
         call,
         key,
-        Setting {
+        TimerSpec {
             value_ns,
             interval_ns,
             absolute: None,
         },
     );
-    Answer::Return(0)
+    SyscallAction::Return(0)
 }
 
-fn alarm(world: &mut World, call: &Call) -> Answer {
+fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
     const SECOND_NS: u64 = 1_000_000_000;
     let key = TimerKey::Alarm(world.thread(call.thread).process);
-    let now_ns = world.process_of(call.thread).local_ns;
-    let left = world
+    let now_ns = world.thread_process(call.thread).local_ns;
+    let remaining_ns = world
         .timers
         .get(key)
         .map_or(0, |t| t.next_ns.saturating_sub(now_ns));
-    let seconds = u64::from(call.int(0).cast_unsigned());
-    set(
+    let seconds = u64::from(call.int_arg(0).cast_unsigned());
+    set_timer(
         world,
         call,
         key,
-        Setting {
+        TimerSpec {
             value_ns: seconds * SECOND_NS,
             interval_ns: 0,
             absolute: None,
         },
     );
-    Answer::Return(left.div_ceil(SECOND_NS) as i64)
+    SyscallAction::Return(remaining_ns.div_ceil(SECOND_NS) as i64)
 }
 
-fn create(world: &mut World, call: &Call) -> Answer {
-    let [_, event, id_at, ..] = call.args;
-    let process = world.process_of_mut(call.thread);
-    let timer = process.next_timer;
-    process.next_timer += 1;
-    let mut made = PosixTimer {
-        clock: call.int(0),
+fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
+    let [_, event, id_address, ..] = call.args;
+    let process = world.thread_process_mut(call.thread);
+    let timer = process.next_timer_id;
+    process.next_timer_id += 1;
+    let mut config = PosixTimer {
+        clock: call.int_arg(0),
         signal: libc::SIGALRM,
         value: u64::from(timer.cast_unsigned()),
         thread: None,
         overruns: 0,
     };
     if event != 0 {
-        let Some(event) = call.memory.bytes::<20>(event) else {
-            return error(libc::EFAULT);
+        let Some(event) = call.memory.read_array::<20>(event) else {
+            return fail_with(libc::EFAULT);
         };
         let int = |at: usize| {
             i32::from_le_bytes([event[at], event[at + 1], event[at + 2], event[at + 3]])
         };
-        made.value = u64::from_le_bytes(std::array::from_fn(|i| event[i]));
-        made.signal = if int(12) == NOTIFY_NONE { 0 } else { int(8) };
-        made.thread = (int(12) == NOTIFY_THREAD_ID).then_some(int(16));
+        config.value = u64::from_le_bytes(std::array::from_fn(|i| event[i]));
+        config.signal = if int(12) == NOTIFY_NONE { 0 } else { int(8) };
+        config.thread = (int(12) == NOTIFY_THREAD_ID).then_some(int(16));
     }
-    process.posix_timers.insert(timer, made);
-    if call.memory.write(id_at, &timer.to_le_bytes()) {
-        Answer::Return(0)
+    process.posix_timers.insert(timer, config);
+    if call.memory.write(id_address, &timer.to_le_bytes()) {
+        SyscallAction::Return(0)
     } else {
-        error(libc::EFAULT)
+        fail_with(libc::EFAULT)
     }
 }
 
-fn posix(world: &mut World, call: &Call) -> Answer {
-    let timer = call.int(0);
+fn handle_posix_timer(world: &mut World, call: &Syscall) -> SyscallAction {
+    let timer = call.int_arg(0);
     let process = world.thread(call.thread).process;
-    let Some(known) = world.processes[&process].posix_timers.get(&timer).copied() else {
-        return error(libc::EINVAL);
+    let Some(config) = world.processes[&process].posix_timers.get(&timer).copied() else {
+        return fail_with(libc::EINVAL);
     };
     let key = TimerKey::Posix(process, timer);
     match call.number {
-        libc::SYS_timer_gettime => tell(world, call, key, call.args[1], Unit::Ns),
-        libc::SYS_timer_getoverrun => Answer::Return(i64::from(known.overruns)),
+        libc::SYS_timer_gettime => {
+            write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
+        }
+        libc::SYS_timer_getoverrun => SyscallAction::Return(i64::from(config.overruns)),
         libc::SYS_timer_delete => {
             world.timers.clear(key);
             world.process_mut(process).posix_timers.remove(&timer);
-            Answer::Return(0)
+            SyscallAction::Return(0)
         }
         _ => {
             if call.args[3] != 0 {
-                tell(world, call, key, call.args[3], Unit::Ns);
+                write_timer(world, call, key, call.args[3], TimeFormat::Timespec);
             }
             let (Some(interval_ns), Some(value_ns)) = (
-                call.memory.timespec_ns(call.args[2]),
-                call.memory.timespec_ns(call.args[2] + 16),
+                call.memory.read_timespec_ns(call.args[2]),
+                call.memory.read_timespec_ns(call.args[2] + 16),
             ) else {
-                return error(libc::EINVAL);
+                return fail_with(libc::EINVAL);
             };
-            let is_moment = call.int(1) & libc::TIMER_ABSTIME != 0;
-            let absolute = is_moment.then_some(known.clock);
-            set(
+            let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
+            let absolute = is_absolute.then_some(config.clock);
+            set_timer(
                 world,
                 call,
                 key,
-                Setting {
+                TimerSpec {
                     value_ns,
                     interval_ns,
                     absolute,
                 },
             );
-            Answer::Return(0)
+            SyscallAction::Return(0)
         }
     }
 }

@@ -2,83 +2,90 @@
 
 use libc::{POLLIN, POLLOUT};
 
-use super::look::{self, Look};
-use super::{Answer, Call, error};
+use super::look::{self, FdProbe};
+use super::{Syscall, SyscallAction, fail_with};
 use crate::world::World;
-use crate::world::table::{Amend, Sender, Wait};
+use crate::world::table::{Fixups, SiginfoLocation, WaitReason};
 
 /// A node's stdin is known to be a pipe, so its file type needs no lookup.
 const STDIN: i32 = 0;
 
 /// Maximum number of random bytes returned by one read.
-const MOST_RANDOM: usize = 1 << 16;
+const MAX_RANDOM_BYTES: usize = 1 << 16;
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
-    let fd = call.int(0);
+/// Handles a read, receive or accept call. Blocks the thread until the descriptor is readable,
+/// unless the call is non-blocking.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let fd = call.int_arg(0);
     if fd != STDIN {
-        let name = look::name(call, fd);
-        if matches!(&name[..], b"/dev/urandom" | b"/dev/random") && call.number == libc::SYS_read {
-            return random(world, call);
+        let target = look::fd_target(call, fd);
+        if matches!(&target[..], b"/dev/urandom" | b"/dev/random") && call.number == libc::SYS_read
+        {
+            return read_random(world, call);
         }
         // Regular files never block for long, but FIFOs do.
-        if name.first() == Some(&b'/') && !look::is_named_pipe(call, fd) {
-            return Answer::Pass;
+        if target.first() == Some(&b'/') && !look::is_fifo(call, fd) {
+            return SyscallAction::PassThrough;
         }
     }
-    let look = Look::at(world, call, fd);
-    if look.events(world, call, POLLIN) != 0 {
-        world.process_of_mut(call.thread).looks.found();
-        return taken(world, call);
+    let probe = FdProbe::new(world, call, fd);
+    if probe.poll(world, call, POLLIN) != 0 {
+        world.thread_process_mut(call.thread).poll_backoff.reset();
+        return pass_to_kernel(world, call);
     }
-    if asks_not_to_wait(call) || look.never_waits(world, call) {
-        world.spend_on_idle_look(call.thread);
-        return Answer::Pass;
+    if has_dontwait_flag(call) || probe.is_nonblocking(world, call) {
+        world.charge_empty_poll(call.thread);
+        return SyscallAction::PassThrough;
     }
-    world.thread_mut(call.thread).watched = look.watch(POLLIN).into_iter().collect();
-    Answer::Wait(Wait::Io, None)
+    world.thread_mut(call.thread).watched_fds = probe.into_watch(POLLIN).into_iter().collect();
+    SyscallAction::Block(WaitReason::Io, None)
 }
 
-/// Passes a call on a ready descriptor to the kernel. A signalfd read has its sender fixed up.
-fn taken(world: &World, call: &Call) -> Answer {
-    let process = world.process_of(call.thread);
+/// Passes a call on a ready descriptor to the kernel. For a signalfd read, the sender's PID in the
+/// result is virtualized afterwards.
+fn pass_to_kernel(world: &World, call: &Syscall) -> SyscallAction {
+    let process = world.thread_process(call.thread);
     if call.number == libc::SYS_read
-        && process.looks_from_inside
-        && look::name(call, call.int(0)) == b"anon_inode:[signalfd]"
+        && process.needs_injected_polls
+        && look::fd_target(call, call.int_arg(0)) == b"anon_inode:[signalfd]"
     {
-        return Answer::PassAndAmend(Amend {
-            sender: Some(Sender::Descriptor(call.args[1])),
-            ..Amend::default()
+        return SyscallAction::PassWithFixups(Fixups {
+            sender: Some(SiginfoLocation::Signalfd(call.args[1])),
+            ..Fixups::default()
         });
     }
-    Answer::Pass
+    SyscallAction::PassThrough
 }
 
 /// Returns whether the descriptor is writable (for `write`) or readable (for other calls).
-pub(super) fn is_ready(world: &mut World, call: &Call) -> bool {
+pub(super) fn is_ready(world: &mut World, call: &Syscall) -> bool {
     let wanted = if call.number == libc::SYS_write {
         POLLOUT
     } else {
         POLLIN
     };
-    Look::at(world, call, call.int(0)).events(world, call, wanted) != 0
+    FdProbe::new(world, call, call.int_arg(0)).poll(world, call, wanted) != 0
 }
 
-fn asks_not_to_wait(call: &Call) -> bool {
+fn has_dontwait_flag(call: &Syscall) -> bool {
     let flags = match call.number {
-        libc::SYS_recvfrom => call.int(3),
-        libc::SYS_recvmsg => call.int(2),
+        libc::SYS_recvfrom => call.int_arg(3),
+        libc::SYS_recvmsg => call.int_arg(2),
         _ => 0,
     };
     flags & libc::MSG_DONTWAIT != 0
 }
 
-fn random(world: &mut World, call: &Call) -> Answer {
-    let length = (call.args[2] as usize).min(MOST_RANDOM);
+fn read_random(world: &mut World, call: &Syscall) -> SyscallAction {
+    let length = (call.args[2] as usize).min(MAX_RANDOM_BYTES);
     let mut bytes = vec![0; length];
-    world.process_of_mut(call.thread).entropy.fill(&mut bytes);
+    world
+        .thread_process_mut(call.thread)
+        .entropy
+        .fill(&mut bytes);
     if call.memory.write(call.args[1], &bytes) {
-        Answer::Return(length as i64)
+        SyscallAction::Return(length as i64)
     } else {
-        error(libc::EFAULT)
+        fail_with(libc::EFAULT)
     }
 }

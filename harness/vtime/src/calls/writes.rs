@@ -5,62 +5,64 @@
 
 use libc::{POLLOUT, SOCK_STREAM};
 
-use super::look::{self, Look};
-use super::{Answer, Call, error};
+use super::look::{self, FdProbe};
+use super::{Syscall, SyscallAction, fail_with};
 use crate::image::page;
 use crate::world::World;
-use crate::world::table::Wait;
+use crate::world::table::WaitReason;
 
 /// Chunk size. A writable pipe or stream socket accepts this many bytes without blocking.
-const PART_BYTES: u64 = 4096;
+const CHUNK_BYTES: u64 = 4096;
 
 /// Address of the `iovec` that describes the current chunk.
-const VECTOR: u64 = page::SCRATCH + 128;
+const IOVEC_ADDRESS: u64 = page::SCRATCH + 128;
 
-pub(super) fn answer(world: &mut World, call: &Call) -> Answer {
-    let fd = call.int(0);
-    let name = look::name(call, fd);
-    let is_pipe = name.starts_with(b"pipe:");
+/// Handles a large `write`. Blocks the thread whenever the pipe or socket is full.
+pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let fd = call.int_arg(0);
+    let target = look::fd_target(call, fd);
+    let is_pipe = target.starts_with(b"pipe:");
     // Files never block for long, and the tracer drains a node's stdout during the write.
-    if !is_pipe && !name.starts_with(b"socket:") || world.is_output(call.thread, &name) {
-        return Answer::Pass;
+    if !is_pipe && !target.starts_with(b"socket:") || world.is_output_pipe(call.thread, &target) {
+        return SyscallAction::PassThrough;
     }
-    let look = Look::at(world, call, fd);
-    if look.never_waits(world, call) {
-        if look.events(world, call, POLLOUT) == 0 {
-            world.spend_on_idle_look(call.thread);
+    let probe = FdProbe::new(world, call, fd);
+    if probe.is_nonblocking(world, call) {
+        if probe.poll(world, call, POLLOUT) == 0 {
+            world.charge_empty_poll(call.thread);
         }
-        return Answer::Pass;
+        return SyscallAction::PassThrough;
     }
-    let in_parts = is_pipe || look.kind_of_socket(world, call) == SOCK_STREAM;
+    let is_chunked = is_pipe || probe.socket_type(world, call) == SOCK_STREAM;
     loop {
-        if look.events(world, call, POLLOUT) == 0 {
-            world.thread_mut(call.thread).watched = look.watch(POLLOUT).into_iter().collect();
-            return Answer::Wait(Wait::Io, None);
+        if probe.poll(world, call, POLLOUT) == 0 {
+            world.thread_mut(call.thread).watched_fds =
+                probe.into_watch(POLLOUT).into_iter().collect();
+            return SyscallAction::Block(WaitReason::Io, None);
         }
-        if !in_parts {
-            return Answer::Pass;
+        if !is_chunked {
+            return SyscallAction::PassThrough;
         }
-        let written = world.thread(call.thread).written;
-        let part = PART_BYTES.min(call.args[2] - written);
-        let place = [call.args[1] + written, part]
+        let written = world.thread(call.thread).bytes_written;
+        let chunk_len = CHUNK_BYTES.min(call.args[2] - written);
+        let iovec = [call.args[1] + written, chunk_len]
             .map(u64::to_le_bytes)
             .concat();
-        if !call.memory.write(VECTOR, &place) {
-            return Answer::Pass;
+        if !call.memory.write(IOVEC_ADDRESS, &iovec) {
+            return SyscallAction::PassThrough;
         }
         // Use `writev`, which the seccomp filter does not trap.
-        let args = [call.args[0], VECTOR, 1, 0, 0, 0];
+        let args = [call.args[0], IOVEC_ADDRESS, 1, 0, 0, 0];
         let Some(result) = world.inject(call.thread, libc::SYS_writev, args) else {
-            return error(libc::EIO);
+            return fail_with(libc::EIO);
         };
-        let now = written + u64::try_from(result).unwrap_or(0);
-        world.thread_mut(call.thread).written = now;
+        let total_written = written + u64::try_from(result).unwrap_or(0);
+        world.thread_mut(call.thread).bytes_written = total_written;
         if result <= 0 && written == 0 {
-            return Answer::Return(result);
+            return SyscallAction::Return(result);
         }
-        if result <= 0 || now == call.args[2] {
-            return Answer::Return(now.cast_signed());
+        if result <= 0 || total_written == call.args[2] {
+            return SyscallAction::Return(total_written.cast_signed());
         }
     }
 }

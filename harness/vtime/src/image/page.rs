@@ -7,56 +7,58 @@
 //!
 //! | offset | contents |
 //! |---|---|
-//! | 0x000 | [`LOCAL`]: the process's time in nanoseconds |
+//! | 0x000 | [`LOCAL_TIME`]: the process's time in nanoseconds |
 //! | 0x008 | time limit after which clock reads trap, so that other processes can run |
 //! | 0x010 | number of consecutive empty polls |
 //! | 0x014 | virtual IDs of the process and the running thread |
 //! | 0x01c | flags that force every read and every yield to trap |
-//! | 0x040 | [`BASES`]: offsets of clocks 0 to 11 from the process's time |
+//! | 0x040 | [`CLOCK_OFFSETS`]: offsets of clocks 0 to 11 from the process's time |
 //! | 0x200 | code, from the architecture's `page.S` |
 //! | 0x800 | [`SCRATCH`]: arguments of system calls that the tracer rewrites |
 //!
 //! The tracee can write to and execute the page. A program that corrupts it only misleads itself.
 
-use super::vdso::Function;
-use crate::arch::SYSCALL;
+use super::vdso::VdsoFunction;
+use crate::arch::SYSCALL_INSTRUCTION;
 use crate::arch::page::{ADDRESS, CODE};
 
 /// Address of the process's local time.
-pub(crate) const LOCAL: u64 = ADDRESS;
+pub(crate) const LOCAL_TIME: u64 = ADDRESS;
 
 /// Address of the 12 per-clock offsets from the process's time.
-pub(crate) const BASES: u64 = ADDRESS + 0x40;
+pub(crate) const CLOCK_OFFSETS: u64 = ADDRESS + 0x40;
 
 /// Scratch space for system call arguments, extending to the end of the page.
 pub(crate) const SCRATCH: u64 = ADDRESS + 0x800;
 
 /// Number of bytes initialized after exec: everything before [`SCRATCH`].
-pub(crate) const BYTES: usize = 0x800;
-pub(crate) const CODE_AT: usize = 0x200;
+pub(crate) const INIT_BYTES: usize = 0x800;
+/// Offset of the machine code within the page.
+pub(crate) const CODE_OFFSET: usize = 0x200;
 
 /// Address just past the only system call instruction that the seccomp filter allows by location.
-pub(crate) const AFTER_FREE_CALL: u64 = ADDRESS + (CODE_AT + 0x1d0 + SYSCALL.len()) as u64;
+pub(crate) const UNTRAPPED_SYSCALL_IP: u64 =
+    ADDRESS + (CODE_OFFSET + 0x1d0 + SYSCALL_INSTRUCTION.len()) as u64;
 
-/// The state stored at [`LOCAL`], which changes between time slices.
+/// The state stored at [`LOCAL_TIME`], which changes between time slices.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Moment {
+pub(crate) struct PageState {
     /// The process's local time.
     pub(crate) local_ns: u64,
     /// Time limit after which clock reads trap.
     pub(crate) limit_ns: u64,
     /// Number of consecutive empty polls.
-    pub(crate) looks_in_vain: u32,
+    pub(crate) empty_polls: u32,
     /// Virtual IDs of the process and the running thread.
     pub(crate) ids: [i32; 2],
     /// Whether reads must trap so that the tracer can fix up their results.
-    pub(crate) traps_reads: bool,
+    pub(crate) trap_reads: bool,
     /// Whether another thread of the process is runnable, in which case yields must trap.
-    pub(crate) has_others: bool,
+    pub(crate) has_runnable_sibling: bool,
 }
 
-/// Decodes the process's time and its count of empty polls from the bytes at [`LOCAL`].
-pub(crate) fn read(bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32)> {
+/// Decodes the process's time and its count of empty polls from the bytes at [`LOCAL_TIME`].
+pub(crate) fn decode_state(bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32)> {
     let bytes = bytes()?;
     let (time, rest) = bytes.split_first_chunk()?;
     Some((
@@ -65,43 +67,44 @@ pub(crate) fn read(bytes: impl FnOnce() -> Option<[u8; 20]>) -> Option<(u64, u32
     ))
 }
 
-/// Size of a serialized [`Moment`].
-pub(crate) const MOMENT_BYTES: usize = 32;
+/// Size of a serialized [`PageState`].
+pub(crate) const STATE_BYTES: usize = 32;
 
-impl Moment {
-    pub(crate) fn to_bytes(self) -> [u8; MOMENT_BYTES] {
-        let mut bytes = [0; MOMENT_BYTES];
+impl PageState {
+    /// Serializes the state in the layout that the page's code expects.
+    pub(crate) fn to_bytes(self) -> [u8; STATE_BYTES] {
+        let mut bytes = [0; STATE_BYTES];
         bytes[..8].copy_from_slice(&self.local_ns.to_le_bytes());
         bytes[8..16].copy_from_slice(&self.limit_ns.to_le_bytes());
-        bytes[16..20].copy_from_slice(&self.looks_in_vain.to_le_bytes());
+        bytes[16..20].copy_from_slice(&self.empty_polls.to_le_bytes());
         bytes[20..24].copy_from_slice(&self.ids[0].to_le_bytes());
         bytes[24..28].copy_from_slice(&self.ids[1].to_le_bytes());
-        bytes[28] = u8::from(self.traps_reads);
-        bytes[29] = u8::from(self.has_others);
+        bytes[28] = u8::from(self.trap_reads);
+        bytes[29] = u8::from(self.has_runnable_sibling);
         bytes
     }
 }
 
 /// Builds the initial contents of the page.
-pub(crate) fn build(moment: Moment, bases: &[u64; 12]) -> Box<[u8; BYTES]> {
-    let mut page = Box::new([0; BYTES]);
-    page[..MOMENT_BYTES].copy_from_slice(&moment.to_bytes());
-    for (slot, base) in page[0x40..].chunks_exact_mut(8).zip(bases) {
+pub(crate) fn build(state: PageState, clock_offsets: &[u64; 12]) -> Box<[u8; INIT_BYTES]> {
+    let mut page = Box::new([0; INIT_BYTES]);
+    page[..STATE_BYTES].copy_from_slice(&state.to_bytes());
+    for (slot, base) in page[0x40..].chunks_exact_mut(8).zip(clock_offsets) {
         slot.copy_from_slice(&base.to_le_bytes());
     }
-    page[CODE_AT..CODE_AT + CODE.len()].copy_from_slice(CODE);
+    page[CODE_OFFSET..CODE_OFFSET + CODE.len()].copy_from_slice(CODE);
     page
 }
 
 /// Returns the address of the page's replacement for a vDSO function.
-pub(crate) fn entry(function: Function) -> u64 {
+pub(crate) fn entry_point(function: VdsoFunction) -> u64 {
     let offset = match function {
-        Function::ClockGettime => 0x00,
-        Function::Gettimeofday => 0x80,
-        Function::Time => 0x100,
-        Function::Getcpu => 0x160,
-        Function::ClockGetres => 0x1a0,
-        Function::Getrandom => 0x1c0,
+        VdsoFunction::ClockGettime => 0x00,
+        VdsoFunction::Gettimeofday => 0x80,
+        VdsoFunction::Time => 0x100,
+        VdsoFunction::Getcpu => 0x160,
+        VdsoFunction::ClockGetres => 0x1a0,
+        VdsoFunction::Getrandom => 0x1c0,
     };
-    ADDRESS + CODE_AT as u64 + offset
+    ADDRESS + CODE_OFFSET as u64 + offset
 }

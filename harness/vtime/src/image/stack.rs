@@ -1,57 +1,62 @@
 //! A program's initial stack: arguments, environment and the ELF auxiliary vector.
 
-const END: u64 = 0;
-const HWCAP: u64 = 16;
-const RANDOM: u64 = 25;
-const HWCAP2: u64 = 26;
-const VDSO: u64 = 33;
+const AT_NULL: u64 = 0;
+const AT_HWCAP: u64 = 16;
+const AT_RANDOM: u64 = 25;
+const AT_HWCAP2: u64 = 26;
+const AT_SYSINFO_EHDR: u64 = 33;
 
 /// Upper bound on the number of arguments, environment variables or auxiliary vector entries.
-const MOST_WORDS: u64 = 1 << 20;
+const MAX_ENTRIES: u64 = 1 << 20;
 
 /// The auxiliary vector entries that the tracer uses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Auxv {
     /// Address of the 16 random bytes (`AT_RANDOM`).
-    pub(crate) random_at: Option<u64>,
+    pub(crate) random_address: Option<u64>,
     /// Address of the vDSO (`AT_SYSINFO_EHDR`).
-    pub(crate) vdso_at: Option<u64>,
+    pub(crate) vdso_address: Option<u64>,
     /// Address of the `AT_SYSINFO_EHDR` entry itself.
-    pub(crate) vdso_entry_at: Option<u64>,
+    pub(crate) vdso_entry_address: Option<u64>,
     /// Addresses of the CPU feature words (`AT_HWCAP` and `AT_HWCAP2`).
-    pub(crate) hwcaps_at: [Option<u64>; 2],
+    pub(crate) hwcap_addresses: [Option<u64>; 2],
     /// Address just past the last entry.
     pub(crate) end: u64,
 }
 
 /// Parses the auxiliary vector, using `memory` to read each word of the stack.
-pub(crate) fn read(stack_pointer: u64, mut memory: impl FnMut(u64) -> Option<u64>) -> Option<Auxv> {
-    let arguments = memory(stack_pointer)?;
-    if arguments > MOST_WORDS {
+pub(crate) fn read_auxv(
+    stack_pointer: u64,
+    mut memory: impl FnMut(u64) -> Option<u64>,
+) -> Option<Auxv> {
+    let argc = memory(stack_pointer)?;
+    if argc > MAX_ENTRIES {
         return None;
     }
-    let mut at = stack_pointer.checked_add(8 * (arguments + 2))?;
+    let mut at = stack_pointer.checked_add(8 * (argc + 2))?;
     let mut words = 0;
     while memory(at)? != 0 {
         at = at.checked_add(8)?;
         words += 1;
-        if words > MOST_WORDS {
+        if words > MAX_ENTRIES {
             return None;
         }
     }
     at = at.checked_add(8)?;
-    let mut found = Auxv::default();
-    for _ in 0..MOST_WORDS {
+    let mut auxv = Auxv::default();
+    for _ in 0..MAX_ENTRIES {
         let value = memory(at.checked_add(8)?)?;
         match memory(at)? {
-            END => {
-                found.end = at + 16;
-                return Some(found);
+            AT_NULL => {
+                auxv.end = at + 16;
+                return Some(auxv);
             }
-            HWCAP => found.hwcaps_at[0] = Some(at + 8),
-            HWCAP2 => found.hwcaps_at[1] = Some(at + 8),
-            RANDOM => found.random_at = Some(value),
-            VDSO => (found.vdso_at, found.vdso_entry_at) = (Some(value), Some(at)),
+            AT_HWCAP => auxv.hwcap_addresses[0] = Some(at + 8),
+            AT_HWCAP2 => auxv.hwcap_addresses[1] = Some(at + 8),
+            AT_RANDOM => auxv.random_address = Some(value),
+            AT_SYSINFO_EHDR => {
+                (auxv.vdso_address, auxv.vdso_entry_address) = (Some(value), Some(at))
+            }
             _ => {}
         }
         at = at.checked_add(16)?;
@@ -61,33 +66,33 @@ pub(crate) fn read(stack_pointer: u64, mut memory: impl FnMut(u64) -> Option<u64
 
 /// Builds an initial stack with extra arguments after `argv[0]`. Returns the new stack pointer and
 /// the bytes to write there, which fit below the old stack pointer.
-pub(crate) fn with_arguments(
+pub(crate) fn insert_arguments(
     stack_pointer: u64,
     added: &[&str],
     mut memory: impl FnMut(u64) -> Option<u64>,
 ) -> Option<(u64, Vec<u8>)> {
-    let end = read(stack_pointer, &mut memory)?.end;
+    let end = read_auxv(stack_pointer, &mut memory)?.end;
     let old = (stack_pointer..end).step_by(8).map(memory);
     let mut words = old.collect::<Option<Vec<u64>>>()?;
-    let text: Vec<u8> = added
+    let strings: Vec<u8> = added
         .iter()
         .flat_map(|a| [a.as_bytes(), &[0]].concat())
         .collect();
     let count = words.len() + added.len();
-    let room = text.len().next_multiple_of(8) + 8 * count;
+    let size = strings.len().next_multiple_of(8) + 8 * count;
     // Align to 16 bytes, as the kernel does.
-    let begin = stack_pointer.checked_sub(room as u64)? & !15;
-    let mut at = begin + 8 * count as u64;
+    let new_stack_pointer = stack_pointer.checked_sub(size as u64)? & !15;
+    let mut at = new_stack_pointer + 8 * count as u64;
     let pointers = added.iter().map(|argument| {
-        let here = at;
+        let address = at;
         at += argument.len() as u64 + 1;
-        here
+        address
     });
-    let behind_name = 2.min(words.len());
-    words.splice(behind_name..behind_name, pointers.collect::<Vec<_>>());
+    let after_argv0 = 2.min(words.len());
+    words.splice(after_argv0..after_argv0, pointers.collect::<Vec<_>>());
     words[0] += added.len() as u64;
     let words = words.into_iter().flat_map(u64::to_le_bytes);
-    Some((begin, words.chain(text).collect()))
+    Some((new_stack_pointer, words.chain(strings).collect()))
 }
 
 #[cfg(test)]
@@ -96,46 +101,61 @@ mod tests {
 
     fn read_words(words: &[u64]) -> Option<Auxv> {
         let base = 0x7000;
-        read(base, |at| words.get(((at - base) / 8) as usize).copied())
+        read_auxv(base, |at| words.get(((at - base) / 8) as usize).copied())
     }
 
     #[test]
-    fn the_vector_stands_behind_arguments_and_environment() {
+    fn parses_auxv_after_argv_and_envp() {
         let words = [
-            2, 11, 12, 0, 21, 22, 23, 0, HWCAP2, 3, VDSO, 0x1234, RANDOM, 0x5678, END, 0,
+            2,
+            11,
+            12,
+            0,
+            21,
+            22,
+            23,
+            0,
+            AT_HWCAP2,
+            3,
+            AT_SYSINFO_EHDR,
+            0x1234,
+            AT_RANDOM,
+            0x5678,
+            AT_NULL,
+            0,
         ];
         let expected = Auxv {
-            random_at: Some(0x5678),
-            vdso_at: Some(0x1234),
-            vdso_entry_at: Some(0x7000 + 10 * 8),
-            hwcaps_at: [None, Some(0x7000 + 9 * 8)],
+            random_address: Some(0x5678),
+            vdso_address: Some(0x1234),
+            vdso_entry_address: Some(0x7000 + 10 * 8),
+            hwcap_addresses: [None, Some(0x7000 + 9 * 8)],
             end: 0x7000 + 16 * 8,
         };
         assert_eq!(read_words(&words), Some(expected));
     }
 
     #[test]
-    fn arguments_are_added_behind_the_name() {
-        let old = [2, 11, 12, 0, 21, 0, RANDOM, 0x5678, END, 0];
+    fn inserts_arguments_after_argv0() {
+        let old = [2, 11, 12, 0, 21, 0, AT_RANDOM, 0x5678, AT_NULL, 0];
         let base = 0x7000;
         let at = |at: u64| old.get(((at - base) / 8) as usize).copied();
-        let (begin, bytes) = with_arguments(base, &["-a", "-bc"], at).expect("a stack");
-        assert_eq!(begin % 16, 0);
-        assert!(begin + bytes.len() as u64 <= base);
+        let (stack_pointer, bytes) = insert_arguments(base, &["-a", "-bc"], at).expect("a stack");
+        assert_eq!(stack_pointer % 16, 0);
+        assert!(stack_pointer + bytes.len() as u64 <= base);
         let (words, text) = bytes.split_at(12 * 8);
         let words: Vec<u64> = words
             .chunks_exact(8)
             .map(|word| u64::from_le_bytes(word.try_into().expect("eight bytes")))
             .collect();
-        let text_at = begin + 12 * 8;
+        let text_at = stack_pointer + 12 * 8;
         assert_eq!(words[..6], [4, 11, text_at, text_at + 3, 12, 0]);
         assert_eq!(words[6..], old[4..]);
         assert_eq!(text, b"-a\0-bc\0");
     }
 
     #[test]
-    fn a_stack_that_ends_early_is_not_read() {
-        assert_eq!(read_words(&[0, 0, 0, RANDOM]), None);
+    fn rejects_truncated_stack() {
+        assert_eq!(read_words(&[0, 0, 0, AT_RANDOM]), None);
         assert_eq!(read_words(&[u64::MAX]), None);
         assert_eq!(read_words(&[]), None);
     }

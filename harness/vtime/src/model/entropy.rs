@@ -34,7 +34,7 @@ mod tests {
 
     use super::*;
 
-    fn first(seed: u64, node: usize, start: u32, process: u32) -> [u8; 16] {
+    fn first_bytes(seed: u64, node: usize, start: u32, process: u32) -> [u8; 16] {
         let mut bytes = [0; 16];
         Entropy::new(seed, node, start, process).fill(&mut bytes);
         bytes
@@ -42,35 +42,35 @@ mod tests {
 
     /// Changing these bytes would break the replay of every recorded seed.
     #[test]
-    fn the_first_bytes_are_those_of_every_release() {
+    fn stream_is_stable_across_releases() {
         let expected = [
             28, 92, 37, 127, 123, 83, 164, 176, 239, 231, 18, 199, 160, 44, 107, 236,
         ];
-        assert_eq!(first(0, 0, 1, 0), expected);
+        assert_eq!(first_bytes(0, 0, 1, 0), expected);
         let expected = [
             246, 140, 55, 124, 233, 117, 203, 230, 175, 217, 56, 124, 21, 131, 209, 163,
         ];
-        assert_eq!(first(42, 2, 3, 4), expected);
+        assert_eq!(first_bytes(42, 2, 3, 4), expected);
     }
 
     #[test]
-    fn every_process_has_a_stream_of_its_own() {
+    fn streams_differ_per_process() {
         let mut seen = BTreeSet::new();
         for seed in [0, 1, 42, u64::MAX] {
             for node in 0..5 {
                 for (start, process) in [(1, 0), (1, 1), (2, 0), (2, 1)] {
-                    assert!(seen.insert(first(seed, node, start, process)));
+                    assert!(seen.insert(first_bytes(seed, node, start, process)));
                 }
             }
         }
     }
 
     #[test]
-    fn a_stream_goes_on_where_it_was_left() {
+    fn consecutive_fills_continue_the_stream() {
         let mut entropy = Entropy::new(7, 0, 1, 0);
         let (mut one, mut other) = ([0; 8], [0; 8]);
         entropy.fill(&mut one);
         entropy.fill(&mut other);
-        assert_eq!([one, other].concat(), first(7, 0, 1, 0));
+        assert_eq!([one, other].concat(), first_bytes(7, 0, 1, 0));
     }
 }

@@ -8,64 +8,69 @@ use std::collections::BTreeMap;
 use crate::command::TimeNs;
 
 /// First virtual inode number, chosen to exceed the inode numbers of small file systems.
-const FIRST_NUMBER: u64 = 10_000_000;
+const FIRST_INODE: u64 = 10_000_000;
 
 /// File metadata on the host. Times are in nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Real {
+pub(crate) struct HostMetadata {
     pub(crate) device: u64,
-    pub(crate) number: u64,
+    pub(crate) inode: u64,
     /// Creation time, which distinguishes the file from a deleted one with the same inode number.
-    pub(crate) born_ns: i128,
+    pub(crate) created_ns: i128,
     pub(crate) size: u64,
-    pub(crate) written_ns: i128,
+    pub(crate) modified_ns: i128,
 }
 
 /// File metadata as reported to programs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Shown {
-    pub(crate) number: u64,
-    pub(crate) born_ns: i128,
-    pub(crate) written_ns: i128,
+pub(crate) struct VirtualMetadata {
+    pub(crate) inode: u64,
+    pub(crate) created_ns: i128,
+    pub(crate) modified_ns: i128,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Known {
+struct FileEntry {
     size: u64,
-    written_ns: i128,
-    shown: Shown,
+    modified_ns: i128,
+    reported: VirtualMetadata,
 }
 
 /// The files that a node has observed.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Files {
-    known: BTreeMap<(u64, u64, i128), Known>,
+pub(crate) struct FileTable {
+    entries: BTreeMap<(u64, u64, i128), FileEntry>,
 }
 
-impl Files {
+impl FileTable {
     /// Returns the virtual metadata of a file that changed after the run started at real time
-    /// `begun_ns`. An older modification time was set explicitly by a program and is preserved.
-    pub(crate) fn show(&mut self, real: Real, begun_ns: i128, now_ns: TimeNs) -> Shown {
-        let (now_ns, next) = (i128::from(now_ns), FIRST_NUMBER + self.known.len() as u64);
-        let is_set = real.written_ns < begun_ns;
-        let key = (real.device, real.number, real.born_ns);
-        let known = self.known.entry(key).or_insert(Known {
-            size: real.size,
-            written_ns: real.written_ns,
-            shown: Shown {
-                number: next,
-                born_ns: now_ns,
-                written_ns: now_ns,
+    /// `start_ns`. An older modification time was set explicitly by a program and is preserved.
+    pub(crate) fn virtualize(
+        &mut self,
+        host: HostMetadata,
+        start_ns: i128,
+        now_ns: TimeNs,
+    ) -> VirtualMetadata {
+        let (now_ns, next) = (i128::from(now_ns), FIRST_INODE + self.entries.len() as u64);
+        let has_explicit_mtime = host.modified_ns < start_ns;
+        let key = (host.device, host.inode, host.created_ns);
+        let entry = self.entries.entry(key).or_insert(FileEntry {
+            size: host.size,
+            modified_ns: host.modified_ns,
+            reported: VirtualMetadata {
+                inode: next,
+                created_ns: now_ns,
+                modified_ns: now_ns,
             },
         });
-        if (known.size, known.written_ns) != (real.size, real.written_ns) {
-            (known.size, known.written_ns) = (real.size, real.written_ns);
-            known.shown.written_ns = now_ns;
+        if (entry.size, entry.modified_ns) != (host.size, host.modified_ns) {
+            (entry.size, entry.modified_ns) = (host.size, host.modified_ns);
+            entry.reported.modified_ns = now_ns;
         }
-        if is_set {
-            known.shown.written_ns = real.written_ns;
+        if has_explicit_mtime {
+            entry.reported.modified_ns = host.modified_ns;
         }
-        known.shown
+        entry.reported
     }
 }
 
@@ -73,54 +78,54 @@ impl Files {
 mod tests {
     use super::*;
 
-    const FILE: Real = Real {
+    const FILE: HostMetadata = HostMetadata {
         device: 1,
-        number: 77,
-        born_ns: 1_000,
+        inode: 77,
+        created_ns: 1_000,
         size: 5,
-        written_ns: 1_000,
+        modified_ns: 1_000,
     };
 
     #[test]
-    fn numbers_and_times_are_those_of_first_sights() {
-        let mut files = Files::default();
-        let first = files.show(FILE, 500, 10);
-        let other = files.show(Real { number: 78, ..FILE }, 500, 20);
-        assert_eq!((first.number, first.written_ns), (FIRST_NUMBER, 10));
-        assert_eq!((other.number, other.written_ns), (FIRST_NUMBER + 1, 20));
-        assert_eq!(files.show(FILE, 500, 30), first);
+    fn assigns_inode_and_time_on_first_observation() {
+        let mut files = FileTable::default();
+        let first = files.virtualize(FILE, 500, 10);
+        let other = files.virtualize(HostMetadata { inode: 78, ..FILE }, 500, 20);
+        assert_eq!((first.inode, first.modified_ns), (FIRST_INODE, 10));
+        assert_eq!((other.inode, other.modified_ns), (FIRST_INODE + 1, 20));
+        assert_eq!(files.virtualize(FILE, 500, 30), first);
     }
 
     #[test]
-    fn a_change_is_dated_when_it_is_seen() {
-        let mut files = Files::default();
-        let first = files.show(FILE, 500, 10);
-        let longer = Real { size: 6, ..FILE };
-        let seen = files.show(longer, 500, 30);
-        assert_eq!(seen.written_ns, 30);
-        assert_eq!((seen.number, seen.born_ns), (first.number, 10));
-        assert_eq!(files.show(longer, 500, 40).written_ns, 30);
+    fn timestamps_change_when_first_observed() {
+        let mut files = FileTable::default();
+        let first = files.virtualize(FILE, 500, 10);
+        let longer = HostMetadata { size: 6, ..FILE };
+        let seen = files.virtualize(longer, 500, 30);
+        assert_eq!(seen.modified_ns, 30);
+        assert_eq!((seen.inode, seen.created_ns), (first.inode, 10));
+        assert_eq!(files.virtualize(longer, 500, 40).modified_ns, 30);
     }
 
     #[test]
-    fn a_file_in_the_place_of_one_that_is_gone_is_another() {
-        let mut files = Files::default();
-        files.show(FILE, 500, 10);
-        let later = Real {
-            born_ns: 2_000,
+    fn reused_host_inode_gets_new_virtual_inode() {
+        let mut files = FileTable::default();
+        files.virtualize(FILE, 500, 10);
+        let later = HostMetadata {
+            created_ns: 2_000,
             ..FILE
         };
-        assert_eq!(files.show(later, 500, 20).number, FIRST_NUMBER + 1);
+        assert_eq!(files.virtualize(later, 500, 20).inode, FIRST_INODE + 1);
     }
 
     #[test]
-    fn a_time_that_a_program_set_is_kept() {
-        let mut files = Files::default();
-        files.show(FILE, 500, 10);
-        let set = Real {
-            written_ns: 123,
+    fn preserves_explicit_mtime() {
+        let mut files = FileTable::default();
+        files.virtualize(FILE, 500, 10);
+        let set = HostMetadata {
+            modified_ns: 123,
             ..FILE
         };
-        assert_eq!(files.show(set, 500, 20).written_ns, 123);
+        assert_eq!(files.virtualize(set, 500, 20).modified_ns, 123);
     }
 }

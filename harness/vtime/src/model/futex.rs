@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// The identity of a futex.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Key {
+pub(crate) enum FutexKey {
     /// A futex in the private memory of one process.
     Private {
         /// The process that owns the memory.
@@ -31,19 +31,19 @@ type Waiter<T> = (T, u32);
 
 /// The wait queues of all futexes.
 #[derive(Debug)]
-pub(crate) struct Futexes<T> {
+pub(crate) struct FutexTable<T> {
     /// The waiters on each futex, ordered by ticket. Empty queues are removed.
-    queues: BTreeMap<Key, BTreeMap<u64, Waiter<T>>>,
+    queues: BTreeMap<FutexKey, BTreeMap<u64, Waiter<T>>>,
     /// The futex and ticket of each waiter.
-    places: BTreeMap<T, (Key, u64)>,
+    positions: BTreeMap<T, (FutexKey, u64)>,
     next_ticket: u64,
 }
 
-impl<T> Default for Futexes<T> {
+impl<T> Default for FutexTable<T> {
     fn default() -> Self {
         Self {
             queues: BTreeMap::new(),
-            places: BTreeMap::new(),
+            positions: BTreeMap::new(),
             next_ticket: 0,
         }
     }
@@ -51,32 +51,32 @@ impl<T> Default for Futexes<T> {
 
 /// The result of `FUTEX_REQUEUE`.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Requeued<T> {
+pub(crate) struct RequeueResult<T> {
     /// The threads that were woken, in order.
     pub(crate) woken: Vec<T>,
     /// The number of waiters that were requeued.
     pub(crate) moved: u32,
 }
 
-impl<T: Copy + Ord> Futexes<T> {
+impl<T: Copy + Ord> FutexTable<T> {
     /// Appends `thread` to the queue of `key`, to wait for a wake-up that matches any of `bits`.
-    pub(crate) fn wait(&mut self, key: Key, thread: T, bits: u32) {
+    pub(crate) fn wait(&mut self, key: FutexKey, thread: T, bits: u32) {
         self.cancel(thread);
         let ticket = self.next_ticket;
         self.next_ticket += 1;
-        self.places.insert(thread, (key, ticket));
+        self.positions.insert(thread, (key, ticket));
         let queue = self.queues.entry(key).or_default();
         queue.insert(ticket, (thread, bits));
     }
 
     /// Wakes up to `count` waiters whose bitset intersects `bits`, in FIFO order.
-    pub(crate) fn wake(&mut self, key: Key, count: u32, bits: u32) -> Vec<T> {
+    pub(crate) fn wake(&mut self, key: FutexKey, count: u32, bits: u32) -> Vec<T> {
         let woken: Vec<T> = self
             .queues
             .get(&key)
             .into_iter()
             .flat_map(BTreeMap::values)
-            .filter(|(_, waits_for)| waits_for & bits != 0)
+            .filter(|(_, waiter_bits)| waiter_bits & bits != 0)
             .map(|(thread, _)| *thread)
             .take(count as usize)
             .collect();
@@ -86,30 +86,36 @@ impl<T: Copy + Ord> Futexes<T> {
         woken
     }
 
-    /// Wakes up to `wake` waiters on `from`, then moves up to `shift` more to the back of the queue
-    /// of `to`. Bitsets are ignored here, but requeued waiters keep theirs.
-    pub(crate) fn requeue(&mut self, from: Key, to: Key, wake: u32, shift: u32) -> Requeued<T> {
-        let woken = self.wake(from, wake, u32::MAX);
+    /// Wakes up to `max_wake` waiters on `from`, then moves up to `max_requeue` more to the back of
+    /// the queue of `to`. Bitsets are ignored here, but requeued waiters keep theirs.
+    pub(crate) fn requeue(
+        &mut self,
+        from: FutexKey,
+        to: FutexKey,
+        max_wake: u32,
+        max_requeue: u32,
+    ) -> RequeueResult<T> {
+        let woken = self.wake(from, max_wake, u32::MAX);
         let queue = self.queues.get(&from);
-        let movers: Vec<Waiter<T>> = queue
+        let to_move: Vec<Waiter<T>> = queue
             .into_iter()
             .flat_map(BTreeMap::values)
-            .take(shift as usize)
+            .take(max_requeue as usize)
             .copied()
             .collect();
-        let moved = u32::try_from(movers.len()).unwrap_or(u32::MAX);
+        let moved = u32::try_from(to_move.len()).unwrap_or(u32::MAX);
         // As in the kernel, requeueing to the same futex does not change the order.
         if from != to {
-            for (thread, bits) in movers {
+            for (thread, bits) in to_move {
                 self.wait(to, thread, bits);
             }
         }
-        Requeued { woken, moved }
+        RequeueResult { woken, moved }
     }
 
     /// Removes `thread` from its queue. Returns `false` if it was not waiting.
     pub(crate) fn cancel(&mut self, thread: T) -> bool {
-        let Some((key, ticket)) = self.places.remove(&thread) else {
+        let Some((key, ticket)) = self.positions.remove(&thread) else {
             return false;
         };
         if let Some(queue) = self.queues.get_mut(&key) {
@@ -122,15 +128,15 @@ impl<T: Copy + Ord> Futexes<T> {
     }
 
     /// Removes all waiters on the private futexes of a process whose address space is gone.
-    pub(crate) fn forget_process(&mut self, process: u32) {
-        let place = |address| Key::Private { process, address };
-        let gone: Vec<T> = self
+    pub(crate) fn remove_process(&mut self, process: u32) {
+        let key = |address| FutexKey::Private { process, address };
+        let waiters: Vec<T> = self
             .queues
-            .range(place(0)..=place(u64::MAX))
+            .range(key(0)..=key(u64::MAX))
             .flat_map(|(_, queue)| queue.values())
             .map(|(thread, _)| *thread)
             .collect();
-        for thread in gone {
+        for thread in waiters {
             self.cancel(thread);
         }
     }
@@ -143,30 +149,30 @@ pub(crate) struct WakeOp {
     operation: u32,
     argument: u32,
     comparison: u32,
-    compared: i32,
+    comparand: i32,
 }
 
 /// The flag that selects `1 << oparg` as the operand instead of `oparg`.
-const SHIFT: u32 = libc::FUTEX_OP_OPARG_SHIFT.cast_unsigned();
+const OPARG_SHIFT: u32 = libc::FUTEX_OP_OPARG_SHIFT.cast_unsigned();
 
 impl WakeOp {
     /// Decodes the argument. Returns `None` if the operation or the comparison is unknown.
     pub(crate) fn decode(encoded: u32) -> Option<Self> {
         let field = |at: u32, bits: u32| encoded >> at & ((1 << bits) - 1);
         let (operation, comparison) = (field(28, 4), field(24, 4));
-        let argument = if operation & SHIFT != 0 {
+        let argument = if operation & OPARG_SHIFT != 0 {
             1 << (field(12, 12) & 31)
         } else {
-            signed(field(12, 12)).cast_unsigned()
+            sign_extend(field(12, 12)).cast_unsigned()
         };
-        let operation = operation & !SHIFT;
+        let operation = operation & !OPARG_SHIFT;
         (operation <= libc::FUTEX_OP_XOR.cast_unsigned()
             && comparison <= libc::FUTEX_OP_CMP_GE.cast_unsigned())
         .then_some(Self {
             operation,
             argument,
             comparison,
-            compared: signed(field(0, 12)),
+            comparand: sign_extend(field(0, 12)),
         })
     }
 
@@ -182,21 +188,21 @@ impl WakeOp {
     }
 
     /// Returns whether waiters on the second futex are also woken, given its old value.
-    pub(crate) fn wakes_second(&self, old: u32) -> bool {
+    pub(crate) fn should_wake_second(&self, old: u32) -> bool {
         let old = old.cast_signed();
         match self.comparison.cast_signed() {
-            libc::FUTEX_OP_CMP_EQ => old == self.compared,
-            libc::FUTEX_OP_CMP_NE => old != self.compared,
-            libc::FUTEX_OP_CMP_LT => old < self.compared,
-            libc::FUTEX_OP_CMP_LE => old <= self.compared,
-            libc::FUTEX_OP_CMP_GT => old > self.compared,
-            _ => old >= self.compared,
+            libc::FUTEX_OP_CMP_EQ => old == self.comparand,
+            libc::FUTEX_OP_CMP_NE => old != self.comparand,
+            libc::FUTEX_OP_CMP_LT => old < self.comparand,
+            libc::FUTEX_OP_CMP_LE => old <= self.comparand,
+            libc::FUTEX_OP_CMP_GT => old > self.comparand,
+            _ => old >= self.comparand,
         }
     }
 }
 
 /// Sign-extends a 12-bit field.
-fn signed(field: u32) -> i32 {
+fn sign_extend(field: u32) -> i32 {
     (field << 20).cast_signed() >> 20
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 /// The degree of determinism of a run, ordered from least to most deterministic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Level {
+pub enum Determinism {
     /// The run uses real time and is not reproducible.
     Real,
     /// Time is simulated and scheduling is seeded, but nondeterminism may remain.
@@ -14,10 +14,10 @@ pub enum Level {
     Exact,
 }
 
-impl Level {
+impl Determinism {
     /// Returns the name used in reports and documentation.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Real => "real",
             Self::Virtual => "virtual",
@@ -26,66 +26,74 @@ impl Level {
     }
 }
 
-impl fmt::Display for Level {
+impl fmt::Display for Determinism {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.word())
+        f.write_str(self.as_str())
     }
 }
 
 /// A deduplicated diagnostic about a program's behavior or a limitation of the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Remark {
+pub struct Diagnostic {
     /// The affected node, or `None` if the diagnostic applies to all nodes.
     pub node: Option<usize>,
     /// The message, as a sentence without a trailing period.
-    pub what: String,
+    pub message: String,
     /// The number of occurrences.
     pub count: u64,
     /// Whether this is a possible source of nondeterminism.
-    pub lowers: bool,
+    pub is_nondeterministic: bool,
 }
 
 /// A collection of diagnostics, deduplicated and counted by node and message.
 #[derive(Debug, Clone, Default)]
-pub struct Ledger {
-    remarks: BTreeMap<(Option<usize>, String), (u64, bool)>,
+pub struct Diagnostics {
+    entries: BTreeMap<(Option<usize>, String), (u64, bool)>,
 }
 
-impl Ledger {
+impl Diagnostics {
     /// Records a possible source of nondeterminism.
-    pub fn lowers(&mut self, node: Option<usize>, what: impl Into<String>) {
-        self.add(node, what.into(), true);
+    pub fn record_nondeterminism(&mut self, node: Option<usize>, message: impl Into<String>) {
+        self.add(node, message.into(), true);
     }
 
     /// Records a diagnostic that does not affect the determinism level.
-    pub fn note(&mut self, node: Option<usize>, what: impl Into<String>) {
-        self.add(node, what.into(), false);
+    pub fn record_note(&mut self, node: Option<usize>, message: impl Into<String>) {
+        self.add(node, message.into(), false);
     }
 
-    /// Returns [`Level::Exact`], or `Level::Virtual` if any nondeterminism was recorded.
+    /// Returns [`Determinism::Exact`], or `Determinism::Virtual` if any nondeterminism was
+    /// recorded.
     #[must_use]
-    pub fn level(&self) -> Level {
-        if self.remarks.values().any(|&(_, lowers)| lowers) {
-            Level::Virtual
+    pub fn determinism(&self) -> Determinism {
+        if self
+            .entries
+            .values()
+            .any(|&(_, is_nondeterministic)| is_nondeterministic)
+        {
+            Determinism::Virtual
         } else {
-            Level::Exact
+            Determinism::Exact
         }
     }
 
     /// Returns all diagnostics, sorted by node and message.
-    pub fn remarks(&self) -> impl Iterator<Item = Remark> + '_ {
-        self.remarks
-            .iter()
-            .map(|((node, what), &(count, lowers))| Remark {
+    pub fn iter(&self) -> impl Iterator<Item = Diagnostic> + '_ {
+        self.entries.iter().map(
+            |((node, message), &(count, is_nondeterministic))| Diagnostic {
                 node: *node,
-                what: what.clone(),
+                message: message.clone(),
                 count,
-                lowers,
-            })
+                is_nondeterministic,
+            },
+        )
     }
 
-    fn add(&mut self, node: Option<usize>, what: String, lowers: bool) {
-        let entry = self.remarks.entry((node, what)).or_insert((0, lowers));
+    fn add(&mut self, node: Option<usize>, message: String, is_nondeterministic: bool) {
+        let entry = self
+            .entries
+            .entry((node, message))
+            .or_insert((0, is_nondeterministic));
         entry.0 += 1;
     }
 }
@@ -95,14 +103,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_remark_is_counted_and_lowers_the_level_once_and_for_all() {
-        let mut ledger = Ledger::default();
-        ledger.note(Some(0), "a socket to the outside was refused");
-        assert_eq!(ledger.level(), Level::Exact);
-        ledger.lowers(Some(1), "it spins");
-        ledger.lowers(Some(1), "it spins");
-        assert_eq!(ledger.level(), Level::Virtual);
-        let spins = ledger.remarks().find(|r| r.lowers).expect("a remark");
+    fn counts_duplicates_and_lowers_determinism() {
+        let mut diagnostics = Diagnostics::default();
+        diagnostics.record_note(Some(0), "a socket to the outside was refused");
+        assert_eq!(diagnostics.determinism(), Determinism::Exact);
+        diagnostics.record_nondeterminism(Some(1), "it spins");
+        diagnostics.record_nondeterminism(Some(1), "it spins");
+        assert_eq!(diagnostics.determinism(), Determinism::Virtual);
+        let spins = diagnostics
+            .iter()
+            .find(|r| r.is_nondeterministic)
+            .expect("a diagnostic was recorded");
         assert_eq!((spins.node, spins.count), (Some(1), 2));
     }
 }

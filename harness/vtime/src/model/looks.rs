@@ -7,57 +7,57 @@
 
 use std::collections::BTreeSet;
 
-use super::clock::READ_NS;
+use super::clock::CLOCK_READ_COST_NS;
 use crate::command::TimeNs;
 
-const MOST_DOUBLINGS: u32 = 7;
+const MAX_DOUBLINGS: u32 = 7;
 
 /// The maximum number of paths tracked per process. Adding one more clears the set.
-const MOST_FILES: usize = 64;
+const MAX_TRACKED_PATHS: usize = 64;
 
 /// The polling state of a process since its last successful poll.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Looks {
-    in_vain: u32,
+pub(crate) struct PollBackoff {
+    empty_polls: u32,
     /// The paths checked since the last successful poll.
-    files: BTreeSet<Vec<u8>>,
+    paths: BTreeSet<Vec<u8>>,
 }
 
-impl Looks {
+impl PollBackoff {
     /// Returns the number of consecutive empty polls.
-    pub(crate) fn in_vain(&self) -> u32 {
-        self.in_vain
+    pub(crate) fn empty_polls(&self) -> u32 {
+        self.empty_polls
     }
 
     /// Adopts the count from the clock page. A lower count means that a poll has succeeded.
-    pub(crate) fn continue_from(&mut self, in_vain: u32) {
-        if in_vain < self.in_vain {
-            self.files.clear();
+    pub(crate) fn set_empty_polls(&mut self, empty_polls: u32) {
+        if empty_polls < self.empty_polls {
+            self.paths.clear();
         }
-        self.in_vain = in_vain;
+        self.empty_polls = empty_polls;
     }
 
     /// Records a successful poll, which resets the cost.
-    pub(crate) fn found(&mut self) {
-        self.continue_from(0);
+    pub(crate) fn reset(&mut self) {
+        self.set_empty_polls(0);
     }
 
     /// Records an empty poll and returns its cost in nanoseconds.
-    pub(crate) fn price_ns(&mut self) -> TimeNs {
-        let doublings = (self.in_vain / 8).min(MOST_DOUBLINGS);
-        self.in_vain = self.in_vain.saturating_add(1);
-        READ_NS << doublings
+    pub(crate) fn record_empty_poll(&mut self) -> TimeNs {
+        let doublings = (self.empty_polls / 8).min(MAX_DOUBLINGS);
+        self.empty_polls = self.empty_polls.saturating_add(1);
+        CLOCK_READ_COST_NS << doublings
     }
 
-    /// Records a check of `file`, and returns whether it repeats a recent check.
-    pub(crate) fn repeats(&mut self, file: &[u8]) -> bool {
-        if self.files.contains(file) {
+    /// Records a lookup of `path`, and returns whether it repeats a recent lookup.
+    pub(crate) fn record_lookup(&mut self, path: &[u8]) -> bool {
+        if self.paths.contains(path) {
             return true;
         }
-        if self.files.len() >= MOST_FILES {
-            self.files.clear();
+        if self.paths.len() >= MAX_TRACKED_PATHS {
+            self.paths.clear();
         }
-        self.files.insert(file.to_owned());
+        self.paths.insert(path.to_owned());
         false
     }
 }
@@ -66,13 +66,13 @@ impl Looks {
 mod tests {
     use super::*;
 
-    fn total_ns(looks: u32) -> TimeNs {
-        let mut all = Looks::default();
-        (0..looks).map(|_| all.price_ns()).sum()
+    fn total_ns(polls: u32) -> TimeNs {
+        let mut backoff = PollBackoff::default();
+        (0..polls).map(|_| backoff.record_empty_poll()).sum()
     }
 
     #[test]
-    fn who_polls_has_few_looks_in_a_second_and_who_gives_way_loses_little() {
+    fn cost_doubles_up_to_the_limit() {
         assert_eq!(total_ns(8), 8_000);
         assert_eq!(total_ns(64), 8 * 255_000);
         assert_eq!(total_ns(64 + 7_797), 8 * 255_000 + 7_797 * 128_000);
@@ -80,15 +80,18 @@ mod tests {
     }
 
     #[test]
-    fn what_is_found_makes_looks_cheap_again() {
-        let mut looks = Looks::default();
-        (0..100).for_each(|_| _ = looks.price_ns());
-        assert!(!looks.repeats(b"state"));
-        assert!(looks.repeats(b"state"));
-        looks.continue_from(looks.in_vain() + 3);
-        assert!(looks.repeats(b"state"), "the page has counted on");
-        looks.found();
-        assert_eq!(looks.price_ns(), READ_NS);
-        assert!(!looks.repeats(b"state"));
+    fn successful_poll_resets_cost() {
+        let mut backoff = PollBackoff::default();
+        (0..100).for_each(|_| _ = backoff.record_empty_poll());
+        assert!(!backoff.record_lookup(b"state"));
+        assert!(backoff.record_lookup(b"state"));
+        backoff.set_empty_polls(backoff.empty_polls() + 3);
+        assert!(
+            backoff.record_lookup(b"state"),
+            "a higher count keeps the tracked paths"
+        );
+        backoff.reset();
+        assert_eq!(backoff.record_empty_poll(), CLOCK_READ_COST_NS);
+        assert!(!backoff.record_lookup(b"state"));
     }
 }

@@ -10,7 +10,7 @@ mod tests;
 
 /// The virtual state that a stub reports to the thread that opens it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Shown {
+pub(crate) struct ProcView {
     /// The number of CPUs visible to programs.
     pub(crate) cpus: u32,
     /// The monotonic clock, in nanoseconds.
@@ -25,7 +25,7 @@ pub(crate) struct Shown {
 
 /// The replacement for a path that a tracee opens.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum StandIn {
+pub(crate) enum Replacement {
     /// The original path, unchanged.
     Keep,
     /// A file with this content.
@@ -37,70 +37,76 @@ pub(crate) enum StandIn {
 }
 
 /// Returns the replacement for `path`. `to_real` translates a virtual ID to a real one.
-pub(crate) fn stand_in(
+pub(crate) fn find_replacement(
     path: &[u8],
-    shown: &Shown,
+    view: &ProcView,
     to_real: impl Fn(i32) -> Option<i32>,
-) -> StandIn {
+) -> Replacement {
     let Ok(text) = std::str::from_utf8(path) else {
-        return StandIn::Keep;
+        return Replacement::Keep;
     };
     let parts: Vec<&str> = text.split('/').filter(|part| !part.is_empty()).collect();
     let content = match &parts[..] {
-        ["proc", "sys", "kernel", "random", "uuid"] => return StandIn::Uuid,
+        ["proc", "sys", "kernel", "random", "uuid"] => return Replacement::Uuid,
         // The JVM writes to this file, which fails in a sandbox.
-        ["proc", "self", "coredump_filter"] => return StandIn::Path(b"/dev/null".to_vec()),
-        ["proc", "sys", rest @ ..] => contents::of_kernel(rest),
+        ["proc", "self", "coredump_filter"] => return Replacement::Path(b"/dev/null".to_vec()),
+        ["proc", "sys", rest @ ..] => contents::sysctl_stub(rest),
         ["proc", "pressure", _] => Some(contents::PRESSURE.to_owned()),
-        ["proc", rest @ ..] => match contents::of_machine(rest, shown) {
+        ["proc", rest @ ..] => match contents::proc_stub(rest, view) {
             Some(content) => Some(content),
-            None => return of_process(rest, shown, to_real),
+            None => return process_replacement(rest, view, to_real),
         },
-        ["sys", "devices", "system", "cpu", rest @ ..] => contents::of_processors(rest, shown.cpus),
-        ["sys", "fs", "cgroup", groups @ .., name] => contents::of_group(groups, name, shown),
+        ["sys", "devices", "system", "cpu", rest @ ..] => contents::cpu_stub(rest, view.cpus),
+        ["sys", "fs", "cgroup", groups @ .., name] => contents::cgroup_stub(groups, name, view),
         _ => None,
     };
-    content.map_or(StandIn::Keep, |text| StandIn::Content(text.into_bytes()))
+    content.map_or(Replacement::Keep, |text| {
+        Replacement::Content(text.into_bytes())
+    })
 }
 
 /// Returns the replacement for a path under `/proc/PID` or `/proc/PID/task/TID`.
-fn of_process(parts: &[&str], shown: &Shown, to_real: impl Fn(i32) -> Option<i32>) -> StandIn {
-    let Some((who, rest)) = parts.split_first() else {
-        return StandIn::Keep;
+fn process_replacement(
+    parts: &[&str],
+    view: &ProcView,
+    to_real: impl Fn(i32) -> Option<i32>,
+) -> Replacement {
+    let Some((process_dir, rest)) = parts.split_first() else {
+        return Replacement::Keep;
     };
-    let mut id = match *who {
-        "self" => shown.process,
-        "thread-self" => shown.thread,
+    let mut id = match *process_dir {
+        "self" => view.process,
+        "thread-self" => view.thread,
         number => match number.parse() {
             Ok(id) => id,
-            Err(_) => return StandIn::Keep,
+            Err(_) => return Replacement::Keep,
         },
     };
     let real = |text: &str| text.parse().ok().and_then(&to_real);
-    let mut path = vec!["proc".to_owned(), (*who).to_owned()];
-    if let Some(real) = real(who) {
+    let mut path = vec!["proc".to_owned(), (*process_dir).to_owned()];
+    if let Some(real) = real(process_dir) {
         path[1] = real.to_string();
-    } else if who.starts_with(|c: char| c.is_ascii_digit()) {
-        return StandIn::Keep;
+    } else if process_dir.starts_with(|c: char| c.is_ascii_digit()) {
+        return Replacement::Keep;
     }
     let mut file = rest;
     if let ["task", thread, after @ ..] = rest {
         let Some(real) = real(thread) else {
-            return StandIn::Keep;
+            return Replacement::Keep;
         };
         id = thread.parse().unwrap_or(id);
         path.extend(["task".to_owned(), real.to_string()]);
         file = after;
     }
     if let [name] = file
-        && let Some(content) = contents::of_process(name, id, shown)
+        && let Some(content) = contents::process_stub(name, id, view)
     {
-        return StandIn::Content(content.into_bytes());
+        return Replacement::Content(content.into_bytes());
     }
     path.extend(file.iter().map(|part| (*part).to_owned()));
     if path[1..] == *parts {
-        StandIn::Keep
+        Replacement::Keep
     } else {
-        StandIn::Path(format!("/{}", path.join("/")).into_bytes())
+        Replacement::Path(format!("/{}", path.join("/")).into_bytes())
     }
 }

@@ -5,12 +5,13 @@ use std::path::Path;
 
 /// JVM options. The first disables the performance data file, which other runs can see and lock,
 /// and the thread that updates it. The second limits JIT compilation to the cheap C1 compiler.
-const JAVA: &[&str] = &["-XX:-UsePerfData", "-XX:TieredStopAtLevel=1"];
+const JVM_OPTIONS: &[&str] = &["-XX:-UsePerfData", "-XX:TieredStopAtLevel=1"];
 
-/// Returns the arguments to prepend for `program`. The user's come later and take precedence.
-pub(crate) fn arguments(program: &Path) -> &'static [&'static str] {
+/// Returns the arguments to prepend for `program`. The user's arguments come later and take
+/// precedence.
+pub(crate) fn extra_arguments(program: &Path) -> &'static [&'static str] {
     if program.file_name().is_some_and(|name| name == "java") {
-        JAVA
+        JVM_OPTIONS
     } else {
         &[]
     }
@@ -21,10 +22,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_java_runtime_is_told_anything() {
-        assert_eq!(arguments(Path::new("/usr/lib/jvm/17/bin/java")), JAVA);
+    fn adds_arguments_only_for_java() {
+        assert_eq!(
+            extra_arguments(Path::new("/usr/lib/jvm/17/bin/java")),
+            JVM_OPTIONS
+        );
         for other in ["/usr/bin/javac", "/opt/java/start", "/bin/sh", "/"] {
-            assert!(arguments(Path::new(other)).is_empty(), "{other}");
+            assert!(extra_arguments(Path::new(other)).is_empty(), "{other}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 /// The disposition of a signal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Action {
+pub(crate) enum SignalAction {
     /// The default action (`SIG_DFL`).
     Default,
     /// The signal is ignored (`SIG_IGN`).
@@ -15,30 +15,30 @@ pub(crate) enum Action {
 }
 
 /// The highest signal number.
-const MOST: usize = 64;
+const MAX_SIGNAL: usize = 64;
 
 /// The signal dispositions of a process.
 #[derive(Debug, Clone)]
-pub(crate) struct Actions([Action; MOST]);
+pub(crate) struct SignalActions([SignalAction; MAX_SIGNAL]);
 
-impl Default for Actions {
+impl Default for SignalActions {
     fn default() -> Self {
-        Self([Action::Default; MOST])
+        Self([SignalAction::Default; MAX_SIGNAL])
     }
 }
 
 /// The kind of system call that a thread is blocked in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Waiting {
+pub(crate) enum BlockedCallKind {
     /// A call that `SA_RESTART` restarts, such as a read, a futex wait or a wait for a child.
     Restartable,
     /// A call that is never restarted after a handler, such as a sleep or a poll with a timeout.
-    Sleep,
+    NonRestartable,
 }
 
 /// The effect of a signal on a blocked system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub(crate) enum SignalEffect {
     /// The thread stays blocked.
     None,
     /// The signal is delivered, and the call is restarted if the thread survives.
@@ -47,50 +47,57 @@ pub(crate) enum Effect {
     Interrupt,
 }
 
-impl Actions {
+impl SignalActions {
     /// Sets the disposition of a signal. Has no effect for `SIGKILL` and `SIGSTOP`.
-    pub(crate) fn set(&mut self, signal: i32, action: Action) {
-        if let Some(known) = index(signal).filter(|_| !is_supreme(signal)) {
-            self.0[known] = action;
+    pub(crate) fn set(&mut self, signal: i32, action: SignalAction) {
+        if let Some(slot) = index(signal).filter(|_| !is_uncatchable(signal)) {
+            self.0[slot] = action;
         }
     }
 
     /// Returns the disposition of a signal.
-    pub(crate) fn get(&self, signal: i32) -> Action {
-        index(signal).map_or(Action::Default, |known| self.0[known])
+    pub(crate) fn get(&self, signal: i32) -> SignalAction {
+        index(signal).map_or(SignalAction::Default, |slot| self.0[slot])
     }
 
     /// Resets handled signals to the default action, as `execve` does. Ignored ones stay ignored.
     pub(crate) fn on_exec(&mut self) {
         for action in &mut self.0 {
-            if let Action::Handler { .. } = action {
-                *action = Action::Default;
+            if let SignalAction::Handler { .. } = action {
+                *action = SignalAction::Default;
             }
         }
     }
 
     /// Returns the effect of a signal on a waiting thread whose signal mask is `blocked`.
-    pub(crate) fn effect(&self, signal: i32, blocked: u64, waiting: Waiting) -> Effect {
+    pub(crate) fn effect(
+        &self,
+        signal: i32,
+        blocked: u64,
+        call_kind: BlockedCallKind,
+    ) -> SignalEffect {
         if index(signal).is_none() || is_blocked(signal, blocked) {
-            return Effect::None;
+            return SignalEffect::None;
         }
-        match (self.get(signal), waiting) {
-            (Action::Ignore, _) => Effect::None,
-            (Action::Default, _) if is_ignored_by_default(signal) => Effect::None,
+        match (self.get(signal), call_kind) {
+            (SignalAction::Ignore, _) => SignalEffect::None,
+            (SignalAction::Default, _) if is_ignored_by_default(signal) => SignalEffect::None,
             // The default action terminates or stops the process.
-            (Action::Default, _) => Effect::Restart,
-            (Action::Handler { restart: true }, Waiting::Restartable) => Effect::Restart,
-            (Action::Handler { .. }, _) => Effect::Interrupt,
+            (SignalAction::Default, _) => SignalEffect::Restart,
+            (SignalAction::Handler { restart: true }, BlockedCallKind::Restartable) => {
+                SignalEffect::Restart
+            }
+            (SignalAction::Handler { .. }, _) => SignalEffect::Interrupt,
         }
     }
 }
 
-/// Picks the thread that receives a process-directed signal. Prefers the main thread, `first`, and
-/// then the earliest thread that does not block the signal. Returns `None` if all threads block it,
-/// in which case it stays pending.
-pub(crate) fn receiver<T: Copy + PartialEq>(
+/// Picks the thread that receives a process-directed signal. Prefers `main_thread`, and then the
+/// first thread that does not block the signal. Returns `None` if all threads block the signal, in
+/// which case it stays pending.
+pub(crate) fn choose_receiver<T: Copy + PartialEq>(
     signal: i32,
-    first: T,
+    main_thread: T,
     threads: impl Iterator<Item = (T, u64)>,
 ) -> Option<T> {
     let mut earliest = None;
@@ -98,7 +105,7 @@ pub(crate) fn receiver<T: Copy + PartialEq>(
         if is_blocked(signal, blocked) {
             continue;
         }
-        if thread == first {
+        if thread == main_thread {
             return Some(thread);
         }
         earliest = earliest.or(Some(thread));
@@ -107,21 +114,21 @@ pub(crate) fn receiver<T: Copy + PartialEq>(
 }
 
 /// Returns the bit for `signal` in a signal mask, or 0 if the number is invalid.
-pub(crate) fn bit(signal: i32) -> u64 {
+pub(crate) fn signal_bit(signal: i32) -> u64 {
     index(signal).map_or(0, |index| 1 << index)
 }
 
 fn index(signal: i32) -> Option<usize> {
     let signal = usize::try_from(signal).ok()?;
-    (1..=MOST).contains(&signal).then(|| signal - 1)
+    (1..=MAX_SIGNAL).contains(&signal).then(|| signal - 1)
 }
 
 fn is_blocked(signal: i32, blocked: u64) -> bool {
-    !is_supreme(signal) && index(signal).is_some_and(|bit| blocked >> bit & 1 == 1)
+    !is_uncatchable(signal) && index(signal).is_some_and(|bit| blocked >> bit & 1 == 1)
 }
 
 /// Returns whether the signal cannot be caught, blocked or ignored.
-fn is_supreme(signal: i32) -> bool {
+fn is_uncatchable(signal: i32) -> bool {
     matches!(signal, libc::SIGKILL | libc::SIGSTOP)
 }
 
@@ -138,66 +145,94 @@ mod tests {
 
     use super::*;
 
-    const HANDLER: Action = Action::Handler { restart: false };
-    const RESTARTING: Action = Action::Handler { restart: true };
+    const HANDLER: SignalAction = SignalAction::Handler { restart: false };
+    const RESTARTING: SignalAction = SignalAction::Handler { restart: true };
 
-    fn effect(signal: i32, action: Action, blocked: u64, waiting: Waiting) -> Effect {
-        let mut actions = Actions::default();
+    fn effect(
+        signal: i32,
+        action: SignalAction,
+        blocked: u64,
+        waiting: BlockedCallKind,
+    ) -> SignalEffect {
+        let mut actions = SignalActions::default();
         actions.set(signal, action);
         actions.effect(signal, blocked, waiting)
     }
 
     #[test]
-    fn a_handler_interrupts_or_restarts() {
-        use Waiting::{Restartable, Sleep};
+    fn handler_interrupts_or_restarts_call() {
+        use BlockedCallKind::{NonRestartable, Restartable};
         let on_alarm = |action, waiting| effect(libc::SIGALRM, action, 0, waiting);
-        assert_eq!(on_alarm(RESTARTING, Restartable), Effect::Restart);
-        assert_eq!(on_alarm(RESTARTING, Sleep), Effect::Interrupt);
-        assert_eq!(on_alarm(HANDLER, Restartable), Effect::Interrupt);
-        assert_eq!(on_alarm(HANDLER, Sleep), Effect::Interrupt);
-    }
-
-    #[test]
-    fn blocked_and_ignored_signals_disturb_nobody() {
-        let on = |signal, action, blocked| effect(signal, action, blocked, Waiting::Sleep);
-        assert_eq!(on(libc::SIGUSR1, HANDLER, bit(libc::SIGUSR1)), Effect::None);
+        assert_eq!(on_alarm(RESTARTING, Restartable), SignalEffect::Restart);
         assert_eq!(
-            on(libc::SIGUSR1, HANDLER, !bit(libc::SIGUSR1)),
-            Effect::Interrupt
+            on_alarm(RESTARTING, NonRestartable),
+            SignalEffect::Interrupt
         );
-        assert_eq!(on(libc::SIGUSR1, Action::Ignore, 0), Effect::None);
-        for signal in [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH] {
-            assert_eq!(on(signal, Action::Default, 0), Effect::None);
-            assert_eq!(on(signal, HANDLER, 0), Effect::Interrupt);
-        }
-        assert_eq!(on(libc::SIGTERM, Action::Default, 0), Effect::Restart);
+        assert_eq!(on_alarm(HANDLER, Restartable), SignalEffect::Interrupt);
+        assert_eq!(on_alarm(HANDLER, NonRestartable), SignalEffect::Interrupt);
     }
 
     #[test]
-    fn kill_and_stop_can_be_neither_blocked_nor_ignored() {
+    fn blocked_and_ignored_signals_have_no_effect() {
+        let on = |signal, action, blocked| {
+            effect(signal, action, blocked, BlockedCallKind::NonRestartable)
+        };
+        assert_eq!(
+            on(libc::SIGUSR1, HANDLER, signal_bit(libc::SIGUSR1)),
+            SignalEffect::None
+        );
+        assert_eq!(
+            on(libc::SIGUSR1, HANDLER, !signal_bit(libc::SIGUSR1)),
+            SignalEffect::Interrupt
+        );
+        assert_eq!(
+            on(libc::SIGUSR1, SignalAction::Ignore, 0),
+            SignalEffect::None
+        );
+        for signal in [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH] {
+            assert_eq!(on(signal, SignalAction::Default, 0), SignalEffect::None);
+            assert_eq!(on(signal, HANDLER, 0), SignalEffect::Interrupt);
+        }
+        assert_eq!(
+            on(libc::SIGTERM, SignalAction::Default, 0),
+            SignalEffect::Restart
+        );
+    }
+
+    #[test]
+    fn sigkill_and_sigstop_cannot_be_blocked_or_ignored() {
         for signal in [libc::SIGKILL, libc::SIGSTOP] {
             assert_eq!(
-                effect(signal, Action::Ignore, u64::MAX, Waiting::Sleep),
-                Effect::Restart
+                effect(
+                    signal,
+                    SignalAction::Ignore,
+                    u64::MAX,
+                    BlockedCallKind::NonRestartable
+                ),
+                SignalEffect::Restart
             );
-            assert_eq!(receiver(signal, 1, [(1, u64::MAX)].into_iter()), Some(1));
+            assert_eq!(
+                choose_receiver(signal, 1, [(1, u64::MAX)].into_iter()),
+                Some(1)
+            );
         }
     }
 
     #[test]
-    fn a_new_program_keeps_only_what_was_ignored() {
-        let mut actions = Actions::default();
-        actions.set(libc::SIGPIPE, Action::Ignore);
+    fn exec_keeps_only_ignored_dispositions() {
+        let mut actions = SignalActions::default();
+        actions.set(libc::SIGPIPE, SignalAction::Ignore);
         actions.set(libc::SIGTERM, HANDLER);
         actions.on_exec();
-        assert_eq!(actions.get(libc::SIGPIPE), Action::Ignore);
-        assert_eq!(actions.get(libc::SIGTERM), Action::Default);
+        assert_eq!(actions.get(libc::SIGPIPE), SignalAction::Ignore);
+        assert_eq!(actions.get(libc::SIGTERM), SignalAction::Default);
     }
 
     #[test]
-    fn the_first_thread_is_preferred_then_the_earliest_that_can() {
-        let blocked = bit(libc::SIGTERM);
-        let to = |masks: [u64; 3]| receiver(libc::SIGTERM, 2, [1, 2, 3].into_iter().zip(masks));
+    fn prefers_main_thread_then_first_unblocked() {
+        let blocked = signal_bit(libc::SIGTERM);
+        let to =
+            |masks: [u64; 3]| choose_receiver(libc::SIGTERM, 2, [1, 2, 3].into_iter().zip(masks));
         assert_eq!(to([0, 0, 0]), Some(2));
         assert_eq!(to([0, blocked, 0]), Some(1));
         assert_eq!(to([blocked, blocked, 0]), Some(3));
@@ -206,23 +241,23 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_number_is_too_strange(signal: i32, blocked: u64) {
-            let mut actions = Actions::default();
+        fn invalid_signal_numbers_are_ignored(signal: i32, blocked: u64) {
+            let mut actions = SignalActions::default();
             actions.set(signal, HANDLER);
             let known = (1..=64).contains(&signal);
             if !known {
-                prop_assert_eq!(actions.get(signal), Action::Default);
-                prop_assert_eq!(actions.effect(signal, blocked, Waiting::Sleep), Effect::None);
+                prop_assert_eq!(actions.get(signal), SignalAction::Default);
+                prop_assert_eq!(actions.effect(signal, blocked, BlockedCallKind::NonRestartable), SignalEffect::None);
             }
-            prop_assert!(receiver(signal, 1, [(1, blocked)].into_iter()).is_some() || known);
+            prop_assert!(choose_receiver(signal, 1, [(1, blocked)].into_iter()).is_some() || known);
         }
 
         #[test]
-        fn every_real_signal_has_a_place_of_its_own(signal in 1i32..=64, other in 1i32..=64) {
-            let mut actions = Actions::default();
+        fn dispositions_are_independent(signal in 1i32..=64, other in 1i32..=64) {
+            let mut actions = SignalActions::default();
             actions.set(signal, HANDLER);
-            let is_set = signal == other && !is_supreme(signal);
-            let expected = if is_set { HANDLER } else { Action::Default };
+            let is_set = signal == other && !is_uncatchable(signal);
+            let expected = if is_set { HANDLER } else { SignalAction::Default };
             prop_assert_eq!(actions.get(other), expected);
         }
     }

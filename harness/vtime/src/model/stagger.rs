@@ -1,6 +1,6 @@
 //! Seeded start times and clock offsets, so that no two nodes read the same time when they start.
 
-use super::clock::READ_NS;
+use super::clock::CLOCK_READ_COST_NS;
 use super::entropy::Entropy;
 use crate::command::TimeNs;
 
@@ -8,10 +8,11 @@ use crate::command::TimeNs;
 pub(crate) const START_GAP_NS: TimeNs = 1_000_000;
 const MAX_JITTER_NS: TimeNs = 250_000;
 
-/// Coprime to [`READ_NS`], so that up to that many nodes get distinct offsets.
+/// Coprime to [`CLOCK_READ_COST_NS`], so that up to that many nodes get distinct offsets.
 const OFFSET_STRIDE_NS: u64 = 383;
 
-/// Returns the delay of one start of a node.
+/// Returns the seeded delay before a node starts, in nanoseconds. `start` is the node's start
+/// count.
 pub(crate) fn start_jitter_ns(seed: u64, node: usize, start: u32) -> TimeNs {
     sample(seed, node, start) % MAX_JITTER_NS
 }
@@ -21,7 +22,7 @@ pub(crate) fn start_jitter_ns(seed: u64, node: usize, start: u32) -> TimeNs {
 /// It is less than the duration of one clock read. A read that causally follows a read on another
 /// node therefore never returns an earlier time, which last-writer-wins stores rely on.
 pub(crate) fn clock_offset_ns(seed: u64, node: usize) -> u64 {
-    (sample(seed, 0, 0) % READ_NS + node as u64 * OFFSET_STRIDE_NS) % READ_NS
+    (sample(seed, 0, 0) % CLOCK_READ_COST_NS + node as u64 * OFFSET_STRIDE_NS) % CLOCK_READ_COST_NS
 }
 
 /// Samples from an entropy stream that no process uses.

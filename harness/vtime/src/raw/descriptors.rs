@@ -1,5 +1,8 @@
 //! File descriptor wrappers: pipes to nodes, and access to the descriptors of other processes.
-#![expect(unsafe_code, reason = "pidfd_getfd and pipe sizes have no safe form")]
+#![expect(
+    unsafe_code,
+    reason = "pidfd_getfd and F_SETPIPE_SZ have no safe wrapper"
+)]
 
 use std::ffi::CString;
 use std::fs::File;
@@ -16,7 +19,7 @@ const PIPE_BYTES: c_int = 1 << 20;
 pub(crate) fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
     let mut ends = [0; 2];
     // SAFETY: the array has room for two descriptors.
-    check(unsafe { libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC) })?;
+    check_errno(unsafe { libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC) })?;
     // SAFETY: both descriptors are new and have no other owner. A failed resize is harmless.
     unsafe {
         libc::fcntl(ends[1], libc::F_SETPIPE_SZ, PIPE_BYTES);
@@ -25,21 +28,21 @@ pub(crate) fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
 }
 
 /// Sets `O_NONBLOCK` on a pipe end and converts it to a `File`.
-pub(crate) fn without_waiting(end: OwnedFd) -> io::Result<File> {
+pub(crate) fn set_nonblocking(end: OwnedFd) -> io::Result<File> {
     let fd = end.as_raw_fd();
     // SAFETY: we own the descriptor, and these `fcntl` commands take no pointers.
     unsafe {
-        let flags = check(libc::fcntl(fd, libc::F_GETFL))?;
-        check(libc::fcntl(fd, libc::F_SETFL, flags | libc::O_NONBLOCK))?;
+        let flags = check_errno(libc::fcntl(fd, libc::F_GETFL))?;
+        check_errno(libc::fcntl(fd, libc::F_SETFL, flags | libc::O_NONBLOCK))?;
     }
     Ok(File::from(end))
 }
 
 /// Resolves `path` as a process with this root directory would, and returns an `O_PATH` handle.
-pub(crate) fn find_in_root(root: &Path, path: &Path, follows: bool) -> io::Result<File> {
+pub(crate) fn open_in_root(root: &Path, path: &Path, follow_symlinks: bool) -> io::Result<File> {
     let root = File::open(root)?;
     let path = CString::new(path.as_os_str().as_encoded_bytes())?;
-    let flags = libc::O_PATH | libc::O_CLOEXEC | if follows { 0 } else { libc::O_NOFOLLOW };
+    let flags = libc::O_PATH | libc::O_CLOEXEC | if follow_symlinks { 0 } else { libc::O_NOFOLLOW };
     let how = [flags as u64, 0, libc::RESOLVE_IN_ROOT];
     // SAFETY: `how` is a `struct open_how`, and the descriptor is new.
     unsafe {
@@ -51,37 +54,37 @@ pub(crate) fn find_in_root(root: &Path, path: &Path, follows: bool) -> io::Resul
             size_of_val(&how),
         ) {
             -1 => Err(io::Error::last_os_error()),
-            found => Ok(File::from_raw_fd(found as RawFd)),
+            fd => Ok(File::from_raw_fd(fd as RawFd)),
         }
     }
 }
 
-/// Opens a pidfd for a process with `pidfd_open`, for use with [`borrow`].
-pub(crate) fn handle(process: libc::pid_t) -> io::Result<OwnedFd> {
+/// Opens a pidfd for a process, for use with [`pidfd_getfd`].
+pub(crate) fn pidfd_open(pid: libc::pid_t) -> io::Result<OwnedFd> {
     // SAFETY: the call takes no pointers, and the returned descriptor has no other owner.
     unsafe {
-        let fd = check(libc::syscall(libc::SYS_pidfd_open, process, 0) as c_int)?;
+        let fd = check_errno(libc::syscall(libc::SYS_pidfd_open, pid, 0) as c_int)?;
         Ok(OwnedFd::from_raw_fd(fd))
     }
 }
 
-/// Duplicates a file descriptor of another process with `pidfd_getfd`.
-pub(crate) fn borrow(process: &OwnedFd, fd: i32) -> io::Result<OwnedFd> {
+/// Duplicates a file descriptor of the process that `pidfd` refers to.
+pub(crate) fn pidfd_getfd(pidfd: &OwnedFd, fd: i32) -> io::Result<OwnedFd> {
     // SAFETY: the call takes no pointers, and the returned descriptor has no other owner.
     unsafe {
-        let got = libc::syscall(libc::SYS_pidfd_getfd, process.as_raw_fd(), fd, 0) as c_int;
-        Ok(OwnedFd::from_raw_fd(check(got)?))
+        let result = libc::syscall(libc::SYS_pidfd_getfd, pidfd.as_raw_fd(), fd, 0) as c_int;
+        Ok(OwnedFd::from_raw_fd(check_errno(result)?))
     }
 }
 
 /// Returns whether each descriptor has any events, using a single non-blocking `poll`.
-pub(crate) fn which_have_events(all: &[(RawFd, c_short)]) -> Vec<bool> {
+pub(crate) fn poll_all(fds: &[(RawFd, c_short)]) -> Vec<bool> {
     let entry = |&(fd, events)| libc::pollfd {
         fd,
         events,
         revents: 0,
     };
-    let mut entries: Vec<libc::pollfd> = all.iter().map(entry).collect();
+    let mut entries: Vec<libc::pollfd> = fds.iter().map(entry).collect();
     if !entries.is_empty() {
         // SAFETY: the pointer and length describe `entries`. The zero timeout prevents blocking.
         unsafe { libc::poll(entries.as_mut_ptr(), entries.len() as libc::nfds_t, 0) };
@@ -90,7 +93,7 @@ pub(crate) fn which_have_events(all: &[(RawFd, c_short)]) -> Vec<bool> {
 }
 
 /// Polls a descriptor for the `wanted` events without blocking, and returns `revents`.
-pub(crate) fn events(fd: &OwnedFd, wanted: c_short) -> c_short {
+pub(crate) fn poll(fd: &OwnedFd, wanted: c_short) -> c_short {
     let mut entry = libc::pollfd {
         fd: fd.as_raw_fd(),
         events: wanted,
@@ -110,7 +113,7 @@ pub(crate) fn is_nonblocking(fd: &OwnedFd) -> bool {
 }
 
 /// Returns the socket type, such as `SOCK_STREAM`, or 0 if `fd` is not a socket.
-pub(crate) fn kind_of_socket(fd: &OwnedFd) -> c_int {
+pub(crate) fn socket_type(fd: &OwnedFd) -> c_int {
     let (mut kind, mut length) = (0, size_of::<c_int>() as libc::socklen_t);
     let at = (&raw mut kind).cast();
     // SAFETY: `at` points to a `c_int`, and `length` holds its size.
@@ -121,70 +124,71 @@ pub(crate) fn kind_of_socket(fd: &OwnedFd) -> c_int {
     kind
 }
 
-/// Calls `epoll_wait` without blocking. Returns up to `most` events as raw `epoll_event` bytes,
-/// along with their count.
-pub(crate) fn epoll_events(epoll: &OwnedFd, most: usize) -> io::Result<(Vec<u8>, usize)> {
+/// Calls `epoll_wait` without blocking. Returns up to `max_events` events as raw `epoll_event`
+/// bytes, along with their count.
+pub(crate) fn epoll_wait(epoll: &OwnedFd, max_events: usize) -> io::Result<(Vec<u8>, usize)> {
     const SIZE: usize = size_of::<libc::epoll_event>();
-    let mut buffer = vec![0u8; most * SIZE];
-    // SAFETY: the buffer has room for `most` packed events.
-    let got = check(unsafe {
+    let mut buffer = vec![0u8; max_events * SIZE];
+    // SAFETY: the buffer is large enough for `max_events` events.
+    let count = check_errno(unsafe {
         libc::epoll_wait(
             epoll.as_raw_fd(),
             buffer.as_mut_ptr().cast(),
-            most as c_int,
+            max_events as c_int,
             0,
         )
     })?;
-    buffer.truncate(got as usize * SIZE);
-    Ok((buffer, got as usize))
+    buffer.truncate(count as usize * SIZE);
+    Ok((buffer, count as usize))
 }
 
-/// Adds `times` to the counter of an eventfd. If `reset` is set, drains the counter first.
-pub(crate) fn tick(eventfd: &OwnedFd, times: u64, reset: bool) {
+/// Adds `count` to the counter of an eventfd. If `reset` is set, drains the counter first.
+pub(crate) fn eventfd_add(eventfd: &OwnedFd, count: u64, reset: bool) {
     let fd = eventfd.as_raw_fd();
-    if reset && events(eventfd, libc::POLLIN) != 0 {
+    if reset && poll(eventfd, libc::POLLIN) != 0 {
         let mut old = 0u64;
         // SAFETY: `old` is 8 bytes long. The eventfd is readable, so the call does not block.
         unsafe { libc::read(fd, (&raw mut old).cast(), 8) };
     }
-    if times > 0 {
-        // SAFETY: `times` is 8 bytes long, as an eventfd requires.
-        unsafe { libc::write(fd, (&raw const times).cast(), 8) };
+    if count > 0 {
+        // SAFETY: `count` is 8 bytes long, as an eventfd requires.
+        unsafe { libc::write(fd, (&raw const count).cast(), 8) };
     }
 }
 
 /// Pins the calling thread to one CPU. Returns a guard that restores the previous affinity.
-pub(crate) fn pin_to_one_processor() -> io::Result<Affinity> {
+pub(crate) fn pin_to_one_cpu() -> io::Result<AffinityGuard> {
     // SAFETY: a zeroed set is valid and the kernel fills it.
     unsafe {
-        let mut before: libc::cpu_set_t = std::mem::zeroed();
-        let size = size_of_val(&before);
-        check(libc::sched_getaffinity(0, size, &raw mut before))?;
-        let allowed = (0..libc::CPU_SETSIZE as usize).filter(|&cpu| libc::CPU_ISSET(cpu, &before));
+        let mut previous: libc::cpu_set_t = std::mem::zeroed();
+        let size = size_of_val(&previous);
+        check_errno(libc::sched_getaffinity(0, size, &raw mut previous))?;
+        let allowed =
+            (0..libc::CPU_SETSIZE as usize).filter(|&cpu| libc::CPU_ISSET(cpu, &previous));
         // Prefer the current CPU if it is allowed, so that concurrent worlds stay spread out.
-        let here = usize::try_from(libc::sched_getcpu()).ok();
-        let cpu = here
-            .filter(|&cpu| libc::CPU_ISSET(cpu, &before))
+        let current_cpu = usize::try_from(libc::sched_getcpu()).ok();
+        let cpu = current_cpu
+            .filter(|&cpu| libc::CPU_ISSET(cpu, &previous))
             .or(allowed.into_iter().next())
             .unwrap_or(0);
-        let mut one: libc::cpu_set_t = std::mem::zeroed();
-        libc::CPU_SET(cpu, &mut one);
-        check(libc::sched_setaffinity(0, size, &raw const one))?;
-        Ok(Affinity(before))
+        let mut pinned: libc::cpu_set_t = std::mem::zeroed();
+        libc::CPU_SET(cpu, &mut pinned);
+        check_errno(libc::sched_setaffinity(0, size, &raw const pinned))?;
+        Ok(AffinityGuard(previous))
     }
 }
 
 /// A thread's previous CPU affinity, which is restored on drop.
-pub(crate) struct Affinity(libc::cpu_set_t);
+pub(crate) struct AffinityGuard(libc::cpu_set_t);
 
-impl Drop for Affinity {
+impl Drop for AffinityGuard {
     fn drop(&mut self) {
         // SAFETY: the set was filled in by `sched_getaffinity`.
         unsafe { libc::sched_setaffinity(0, size_of_val(&self.0), &raw const self.0) };
     }
 }
 
-fn check(result: c_int) -> io::Result<RawFd> {
+fn check_errno(result: c_int) -> io::Result<RawFd> {
     if result < 0 {
         Err(io::Error::last_os_error())
     } else {

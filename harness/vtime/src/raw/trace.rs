@@ -1,7 +1,7 @@
 //! Wrappers for `ptrace` and related calls: tracee stops, registers, memory and signals.
 #![expect(
     unsafe_code,
-    reason = "ptrace, waitpid and process_vm_* have no safe form that keeps real-time signals"
+    reason = "ptrace, waitpid and process_vm_* have no safe wrapper that supports real-time signals"
 )]
 
 use std::io;
@@ -9,13 +9,13 @@ use std::io;
 use libc::{c_int, c_void, iovec, pid_t};
 
 use crate::arch::{IS_CODE_COHERENT, Registers};
-use crate::command::Exit;
+use crate::command::ExitStatus;
 
 /// A real (not virtual) thread ID.
 pub(crate) type Tid = pid_t;
 
-const GET_SIGNAL_MASK: u32 = 0x420a;
-const NOTHING: usize = 0;
+const PTRACE_GETSIGMASK: u32 = 0x420a;
+const UNUSED: usize = 0;
 const OPTIONS: c_int = libc::PTRACE_O_TRACESYSGOOD
     | libc::PTRACE_O_TRACECLONE
     | libc::PTRACE_O_TRACEFORK
@@ -29,29 +29,29 @@ const OPTIONS: c_int = libc::PTRACE_O_TRACESYSGOOD
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stop {
     /// Seccomp stop: the tracee is about to make a system call that the filter traps.
-    Call,
+    Seccomp,
     /// System call entry or exit stop, requested with `PTRACE_SYSCALL`.
-    CallDone,
+    Syscall,
     /// The tracee created a thread or process with `clone`, `fork` or `vfork`.
-    Born {
+    Clone {
         /// The new thread.
         child: Tid,
         /// Whether the parent blocks until the child execs or exits, as with `vfork`.
-        waits: bool,
+        is_vfork: bool,
     },
     /// The tracee called `execve`. All other threads of its process are gone.
     Exec,
     /// The tracee's `vfork` child has called `execve` or exited.
-    ChildLeft,
+    VforkDone,
     /// Signal-delivery stop: the tracee is about to receive this signal.
     Signal(c_int),
     /// The tracee exited or was killed by a signal.
-    Ended(Exit),
+    Exited(ExitStatus),
 }
 
 /// The result of waiting for a tracee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Waited {
+pub(crate) enum WaitResult {
     /// The tracee stopped or terminated.
     Stop(Stop),
     /// A signal to the tracer interrupted the wait (`EINTR`).
@@ -62,37 +62,39 @@ pub(crate) enum Waited {
 
 /// Sets the `ptrace` options of a stopped tracee. Its children inherit them.
 pub(crate) fn set_options(tid: Tid) -> io::Result<()> {
-    ask(libc::PTRACE_SETOPTIONS, tid, NOTHING, OPTIONS as usize)
+    ptrace(libc::PTRACE_SETOPTIONS, tid, UNUSED, OPTIONS as usize)
 }
 
 /// Resumes a stopped tracee with `PTRACE_CONT`, delivering `signal` unless it is 0.
-pub(crate) fn go_on(tid: Tid, signal: c_int) {
-    let _gone = ask(libc::PTRACE_CONT, tid, NOTHING, signal as usize);
+pub(crate) fn cont(tid: Tid, signal: c_int) {
+    let _result = ptrace(libc::PTRACE_CONT, tid, UNUSED, signal as usize);
 }
 
 /// Resumes a stopped tracee until the next system call entry or exit (`PTRACE_SYSCALL`).
-pub(crate) fn go_on_to_call_end(tid: Tid, signal: c_int) {
-    let _gone = ask(libc::PTRACE_SYSCALL, tid, NOTHING, signal as usize);
+pub(crate) fn cont_to_syscall(tid: Tid, signal: c_int) {
+    let _result = ptrace(libc::PTRACE_SYSCALL, tid, UNUSED, signal as usize);
 }
 
 /// Returns the registers of a stopped tracee, or `None` if it has been killed.
-pub(crate) fn registers(tid: Tid) -> Option<Registers> {
+pub(crate) fn get_registers(tid: Tid) -> Option<Registers> {
     Registers::read(tid).ok()
 }
 
+/// Sets the registers of a stopped tracee. Errors are ignored, because the tracee may have been
+/// killed.
 pub(crate) fn set_registers(tid: Tid, registers: &Registers) {
-    let _gone = registers.write(tid);
+    let _result = registers.write(tid);
 }
 
 /// Returns the signal mask of a stopped tracee. Bit 0 represents signal 1.
 pub(crate) fn signal_mask(tid: Tid) -> u64 {
     let mut mask = 0u64;
-    let _gone = ask(GET_SIGNAL_MASK, tid, 8, (&raw mut mask) as usize);
+    let _result = ptrace(PTRACE_GETSIGMASK, tid, 8, (&raw mut mask) as usize);
     mask
 }
 
 /// Returns the mask of signals that are pending for a thread or its process.
-pub(crate) fn pending(tid: Tid) -> u64 {
+pub(crate) fn pending_signals(tid: Tid) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{tid}/status")).unwrap_or_default();
     let field = |name: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(name));
@@ -109,62 +111,62 @@ pub(crate) type SignalInfo = [u8; 128];
 pub(crate) fn signal_info(tid: Tid) -> Option<SignalInfo> {
     let mut info: SignalInfo = [0; 128];
     let at = info.as_mut_ptr() as usize;
-    ask(libc::PTRACE_GETSIGINFO, tid, NOTHING, at).ok()?;
+    ptrace(libc::PTRACE_GETSIGINFO, tid, UNUSED, at).ok()?;
     Some(info)
 }
 
 /// Replaces the `siginfo_t` of the signal that caused the tracee's current stop.
 pub(crate) fn set_signal_info(tid: Tid, info: &SignalInfo) {
     let at = info.as_ptr() as usize;
-    let _gone = ask(libc::PTRACE_SETSIGINFO, tid, NOTHING, at);
+    let _result = ptrace(libc::PTRACE_SETSIGINFO, tid, UNUSED, at);
 }
 
 /// Waits until the tracee stops or terminates.
-pub(crate) fn wait(tid: Tid) -> Waited {
+pub(crate) fn wait(tid: Tid) -> WaitResult {
     let mut status = 0;
     // SAFETY: `status` is valid for writes. `__WNOTHREAD` excludes the children of other threads.
-    let got = unsafe { libc::waitpid(tid, &raw mut status, libc::__WALL | libc::__WNOTHREAD) };
-    if got == tid {
-        Waited::Stop(decode(tid, status))
+    let result = unsafe { libc::waitpid(tid, &raw mut status, libc::__WALL | libc::__WNOTHREAD) };
+    if result == tid {
+        WaitResult::Stop(decode_status(tid, status))
     } else if io::Error::last_os_error().raw_os_error() == Some(libc::EINTR) {
-        Waited::Interrupted
+        WaitResult::Interrupted
     } else {
-        Waited::Gone
+        WaitResult::Gone
     }
 }
 
-fn decode(tid: Tid, status: c_int) -> Stop {
+fn decode_status(tid: Tid, status: c_int) -> Stop {
     if libc::WIFEXITED(status) {
-        return Stop::Ended(Exit::Code(libc::WEXITSTATUS(status)));
+        return Stop::Exited(ExitStatus::Code(libc::WEXITSTATUS(status)));
     }
     if libc::WIFSIGNALED(status) {
-        return Stop::Ended(Exit::Signal(libc::WTERMSIG(status)));
+        return Stop::Exited(ExitStatus::Signal(libc::WTERMSIG(status)));
     }
     let signal = libc::WSTOPSIG(status);
     match status >> 16 {
-        libc::PTRACE_EVENT_SECCOMP => Stop::Call,
-        libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK => Stop::Born {
-            child: message(tid),
-            waits: false,
+        libc::PTRACE_EVENT_SECCOMP => Stop::Seccomp,
+        libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK => Stop::Clone {
+            child: event_message(tid),
+            is_vfork: false,
         },
-        libc::PTRACE_EVENT_VFORK => Stop::Born {
-            child: message(tid),
-            waits: true,
+        libc::PTRACE_EVENT_VFORK => Stop::Clone {
+            child: event_message(tid),
+            is_vfork: true,
         },
-        libc::PTRACE_EVENT_VFORK_DONE => Stop::ChildLeft,
+        libc::PTRACE_EVENT_VFORK_DONE => Stop::VforkDone,
         libc::PTRACE_EVENT_EXEC => Stop::Exec,
-        _ if signal == libc::SIGTRAP | 0x80 => Stop::CallDone,
+        _ if signal == libc::SIGTRAP | 0x80 => Stop::Syscall,
         _ => Stop::Signal(signal),
     }
 }
 
 /// Returns the `ptrace` event message, which is the new thread's ID after a clone or fork.
-fn message(tid: Tid) -> Tid {
+fn event_message(tid: Tid) -> Tid {
     let mut value: libc::c_ulong = 0;
-    let _gone = ask(
+    let _result = ptrace(
         libc::PTRACE_GETEVENTMSG,
         tid,
-        NOTHING,
+        UNUSED,
         (&raw mut value) as usize,
     );
     value as Tid
@@ -206,10 +208,10 @@ pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
 pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     let (words, rest) = bytes.as_chunks();
     let write = |(word, at): (&[u8; 8], usize)| {
-        ask(libc::PTRACE_POKEDATA, tid, at, usize::from_le_bytes(*word)).is_ok()
+        ptrace(libc::PTRACE_POKEDATA, tid, at, usize::from_le_bytes(*word)).is_ok()
     };
-    let places = (address as usize..).step_by(8);
-    rest.is_empty() && words.iter().zip(places).all(write)
+    let addresses = (address as usize..).step_by(8);
+    rest.is_empty() && words.iter().zip(addresses).all(write)
 }
 
 /// Writes machine code to writable tracee memory. The length must be a multiple of 8 bytes.
@@ -222,19 +224,19 @@ pub(crate) fn write_code(tid: Tid, address: u64, code: &[u8]) -> bool {
 }
 
 /// Sends a signal to one thread.
-pub(crate) fn signal_thread(process: Tid, thread: Tid, signal: c_int) {
+pub(crate) fn tgkill(process: Tid, thread: Tid, signal: c_int) {
     // SAFETY: all arguments are integers.
     unsafe { libc::syscall(libc::SYS_tgkill, process, thread, signal) };
 }
 
 /// Sends a signal to a process.
-pub(crate) fn signal_process(process: Tid, signal: c_int) {
+pub(crate) fn kill(process: Tid, signal: c_int) {
     // SAFETY: all arguments are integers.
     unsafe { libc::kill(process, signal) };
 }
 
 /// Queues an `SI_TIMER` signal with the timer's ID and value for `thread`, or else for the process.
-pub(crate) fn signal_from_timer(
+pub(crate) fn queue_timer_signal(
     process: Tid,
     thread: Option<Tid>,
     signal: c_int,
@@ -257,11 +259,16 @@ pub(crate) fn signal_from_timer(
 }
 
 /// Makes a `ptrace` request. `address` and `data` must be valid for that request.
-pub(crate) fn ask(request: libc::c_uint, tid: Tid, address: usize, data: usize) -> io::Result<()> {
+pub(crate) fn ptrace(
+    request: libc::c_uint,
+    tid: Tid,
+    address: usize,
+    data: usize,
+) -> io::Result<()> {
     // SAFETY: where the request takes a pointer, callers pass one to a live value of the right
     // type.
-    let got = unsafe { libc::ptrace(request, tid, address as *mut c_void, data as *mut c_void) };
-    if got < 0 {
+    let result = unsafe { libc::ptrace(request, tid, address as *mut c_void, data as *mut c_void) };
+    if result < 0 {
         Err(io::Error::last_os_error())
     } else {
         Ok(())
@@ -269,7 +276,7 @@ pub(crate) fn ask(request: libc::c_uint, tid: Tid, address: usize, data: usize) 
 }
 
 /// Returns the ID of a thread in its own PID namespace.
-pub(crate) fn inner_id(tid: Tid) -> Option<Tid> {
+pub(crate) fn namespace_tid(tid: Tid) -> Option<Tid> {
     let status = std::fs::read(format!("/proc/{tid}/status")).ok()?;
     let status = String::from_utf8_lossy(&status);
     let ids = status

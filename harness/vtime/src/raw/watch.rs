@@ -1,7 +1,7 @@
 //! A periodic timer that interrupts waits for a tracee, and CPU time readings from `/proc`.
 #![expect(
     unsafe_code,
-    reason = "POSIX timers and signal handlers have no safe form in std"
+    reason = "POSIX timers and signal handlers have no safe wrapper in std"
 )]
 
 use std::fs;
@@ -11,8 +11,8 @@ use std::io;
 pub(crate) const TICK_MS: u64 = 10;
 
 /// A timer that interrupts this thread's blocking calls every [`TICK_MS`]. Its signal is unblocked
-/// only between [`Ticker::begin`] and [`Ticker::end`], so that the thread's other work, such as
-/// moving files, does not fail with `EINTR`.
+/// only between [`Ticker::enable`] and [`Ticker::disable`], so that the thread's other work, such
+/// as moving files, does not fail with `EINTR`.
 pub(crate) struct Ticker {
     timer: libc::timer_t,
     signal: libc::c_int,
@@ -20,13 +20,13 @@ pub(crate) struct Ticker {
 
 impl Ticker {
     /// Creates a ticker for the calling thread, with its signal blocked.
-    pub(crate) fn start() -> io::Result<Self> {
+    pub(crate) fn new() -> io::Result<Self> {
         let signal = libc::SIGRTMAX() - 3;
         // SAFETY: the structures are valid when zeroed, the handler is a no-op, and the pointers
         // outlive the calls.
         unsafe {
             let mut action: libc::sigaction = std::mem::zeroed();
-            action.sa_sigaction = nothing as *const () as usize;
+            action.sa_sigaction = noop_handler as *const () as usize;
             if libc::sigaction(signal, &raw const action, std::ptr::null_mut()) != 0 {
                 return Err(io::Error::last_os_error());
             }
@@ -38,32 +38,32 @@ impl Ticker {
             if libc::timer_create(libc::CLOCK_MONOTONIC, &raw mut event, &raw mut timer) != 0 {
                 return Err(io::Error::last_os_error());
             }
-            let every = libc::timespec {
+            let interval = libc::timespec {
                 tv_sec: 0,
                 tv_nsec: (TICK_MS * 1_000_000).cast_signed(),
             };
             let spec = libc::itimerspec {
-                it_interval: every,
-                it_value: every,
+                it_interval: interval,
+                it_value: interval,
             };
             libc::timer_settime(timer, 0, &raw const spec, std::ptr::null_mut());
             let ticker = Self { timer, signal };
-            ticker.end();
+            ticker.disable();
             Ok(ticker)
         }
     }
 
     /// Unblocks the timer signal, so that ticks interrupt blocking calls.
-    pub(crate) fn begin(&self) {
-        self.mask(libc::SIG_UNBLOCK);
+    pub(crate) fn enable(&self) {
+        self.update_signal_mask(libc::SIG_UNBLOCK);
     }
 
     /// Blocks the timer signal.
-    pub(crate) fn end(&self) {
-        self.mask(libc::SIG_BLOCK);
+    pub(crate) fn disable(&self) {
+        self.update_signal_mask(libc::SIG_BLOCK);
     }
 
-    fn mask(&self, how: libc::c_int) {
+    fn update_signal_mask(&self, how: libc::c_int) {
         // SAFETY: `set` is a valid signal set, and only this thread's mask changes.
         unsafe {
             let mut set: libc::sigset_t = std::mem::zeroed();
@@ -81,7 +81,7 @@ impl Drop for Ticker {
     }
 }
 
-extern "C" fn nothing(_signal: libc::c_int) {}
+extern "C" fn noop_handler(_signal: libc::c_int) {}
 
 /// Returns `CLOCK_MONOTONIC_COARSE` in milliseconds. Reading this clock does not execute `rdtsc`.
 pub(crate) fn coarse_time_ms() -> u64 {
@@ -96,7 +96,7 @@ pub(crate) fn coarse_time_ms() -> u64 {
 
 /// A thread's state and CPU time, as reported by `/proc`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Doing {
+pub(crate) struct ThreadStat {
     /// State code: `R` running, `S` sleeping, `D` disk sleep, `t` tracing stop, `Z` zombie.
     pub(crate) state: char,
     /// CPU time in ticks of 10 ms.
@@ -104,23 +104,23 @@ pub(crate) struct Doing {
 }
 
 /// Returns a thread's state and CPU time, or `None` if the thread no longer exists.
-pub(crate) fn doing(tid: i32) -> Option<Doing> {
+pub(crate) fn thread_stat(tid: i32) -> Option<ThreadStat> {
     read_stat(tid, 2)
 }
 
 /// Returns the CPU time of a process and its reaped children, in ticks of 10 ms.
-pub(crate) fn process_ticks(tid: i32) -> u64 {
-    read_stat(tid, 4).map_or(0, |doing| doing.cpu_ticks)
+pub(crate) fn process_cpu_ticks(tid: i32) -> u64 {
+    read_stat(tid, 4).map_or(0, |stat| stat.cpu_ticks)
 }
 
-/// Returns the state and the sum of the first `times` CPU time fields, which are `utime`, `stime`,
-/// `cutime` and `cstime`.
-fn read_stat(tid: i32, times: usize) -> Option<Doing> {
+/// Returns the state and the sum of the first `field_count` CPU time fields, which are `utime`,
+/// `stime`, `cutime` and `cstime`.
+fn read_stat(tid: i32, field_count: usize) -> Option<ThreadStat> {
     let stat = fs::read_to_string(format!("/proc/{tid}/stat")).ok()?;
     let mut fields = stat.rsplit(')').next()?.split_ascii_whitespace();
     let state = fields.next()?.chars().next()?;
-    let times = fields.skip(10).take(times);
-    Some(Doing {
+    let times = fields.skip(10).take(field_count);
+    Some(ThreadStat {
         state,
         cpu_ticks: times.filter_map(|f| f.parse::<u64>().ok()).sum(),
     })

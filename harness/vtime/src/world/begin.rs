@@ -5,39 +5,41 @@ use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
 
 use super::World;
-use super::table::{Process, ProcessId, Resume, Sites, State, Thread, ThreadId, Wait};
-use crate::arch::page::{ADDRESS, redirect};
+use super::table::{
+    PatchState, Process, ProcessId, ResumeAction, Thread, ThreadId, ThreadState, WaitReason,
+};
+use crate::arch::page::{ADDRESS, encode_vdso_redirect};
 use crate::arch::{self, HIDDEN_HWCAPS, Registers, faults};
 use crate::command::{Command, Error};
 use crate::filter;
 use crate::image::{page, stack, vdso::Vdso};
-use crate::memory::Memory;
+use crate::memory::TraceeMemory;
 use crate::model::entropy::Entropy;
-use crate::model::looks::Looks;
+use crate::model::looks::PollBackoff;
 use crate::model::runtimes;
-use crate::model::signals::Actions;
+use crate::model::signals::SignalActions;
 use crate::model::stagger::{START_GAP_NS, start_jitter_ns};
-use crate::raw::descriptors::{handle, pipe, without_waiting};
-use crate::raw::launch::{Failed, Launch, Step, launch};
-use crate::raw::trace::{self, Stop, Tid, Waited};
+use crate::raw::descriptors::{pidfd_open, pipe, set_nonblocking};
+use crate::raw::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
+use crate::raw::trace::{self, Stop, Tid, WaitResult};
 
-/// `AT_IGNORE`, the type of an auxiliary vector entry that programs skip.
-const IGNORE: u64 = 1;
+/// The type of an auxiliary vector entry that programs skip.
+const AT_IGNORE: u64 = 1;
 
 impl World {
     /// Spawns the node's first process and leaves it stopped before its first instruction.
     pub(super) fn launch(&mut self, node: usize, command: &Command) -> Result<(), Error> {
-        let cannot = |what: &str, error: &std::io::Error| Error::Setup {
-            what: format!("{what}: {error}"),
+        let setup_error = |what: &str, error: &std::io::Error| Error::Setup {
+            reason: format!("{what}: {error}"),
         };
-        let no_pipe = |error| cannot("pipe", &error);
-        let (in_read, in_write) = pipe().map_err(no_pipe)?;
-        let (out_read, out_write) = pipe().map_err(no_pipe)?;
-        let (err_read, err_write) = pipe().map_err(no_pipe)?;
+        let pipe_error = |error| setup_error("pipe", &error);
+        let (in_read, in_write) = pipe().map_err(pipe_error)?;
+        let (out_read, out_write) = pipe().map_err(pipe_error)?;
+        let (err_read, err_write) = pipe().map_err(pipe_error)?;
         let directory = CString::new(command.directory.as_os_str().as_bytes())
-            .map_err(|error| cannot("working directory", &error.into()))?;
-        faults::allow();
-        let launched = launch(&Launch {
+            .map_err(|error| setup_error("working directory", &error.into()))?;
+        faults::disable();
+        let tracee = launch(&LaunchConfig {
             program: &command.program,
             args: &command.args,
             env: &command.env,
@@ -45,65 +47,66 @@ impl World {
             stdin: &in_read,
             stdout: &out_write,
             stderr: &err_write,
-            filter: &filter::program(),
+            filter: &filter::build_program(),
             sandbox: command.sandbox.as_ref(),
         })
-        .map_err(|failed| start_error(failed, command))?;
-        self.nodes[node].init = launched.init;
+        .map_err(|error| start_error(error, command))?;
+        self.nodes[node].init = tracee.init;
         self.nodes[node].is_confined = command
             .sandbox
             .as_ref()
             .is_some_and(sandbox::Sandbox::confines_files);
-        let plain = command.directory.canonicalize();
-        self.nodes[node].directory = plain.unwrap_or_else(|_| command.directory.clone());
-        let mounted = command
+        let canonical = command.directory.canonicalize();
+        self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
+        let mount_point = command
             .sandbox
             .as_ref()
             .and_then(sandbox::Sandbox::mount_point);
-        self.nodes[node].mount_point = mounted.map(ToOwned::to_owned);
-        self.abilities.fixed_addresses &= launched.fixed_addresses;
-        self.abilities.hides_time_stamp &= launched.traps_tsc;
-        if !launched.fixed_addresses {
-            self.ledger.lowers(
+        self.nodes[node].mount_point = mount_point.map(ToOwned::to_owned);
+        self.capabilities.can_disable_aslr &= tracee.aslr_disabled;
+        self.capabilities.can_trap_tsc &= tracee.traps_tsc;
+        if !tracee.aslr_disabled {
+            self.diagnostics.record_nondeterminism(
                 None,
                 "memory addresses vary between runs because ASLR cannot be disabled (a \
                  container's seccomp profile may block the personality system call)",
             );
         }
-        if !launched.traps_tsc {
-            self.ledger.lowers(
+        if !tracee.traps_tsc {
+            self.diagnostics.record_nondeterminism(
                 None,
                 "reads of the CPU's timestamp counter cannot be intercepted",
             );
         }
-        let ends = (in_write, out_read, err_read);
-        self.admit(node, launched.tid, ends).map_err(no_pipe)
+        let pipes = (in_write, out_read, err_read);
+        self.register_main_process(node, tracee.tid, pipes)
+            .map_err(pipe_error)
     }
 
-    fn admit(
+    fn register_main_process(
         &mut self,
         node: usize,
         tid: Tid,
-        ends: (
+        pipes: (
             std::os::fd::OwnedFd,
             std::os::fd::OwnedFd,
             std::os::fd::OwnedFd,
         ),
     ) -> std::io::Result<()> {
-        let place = &mut self.nodes[node];
-        place.starts += 1;
-        place.processes = 0;
-        place.computed_ticks = 0;
-        place.stdin = Some(without_waiting(ends.0)?);
-        place.stdout = Some(without_waiting(ends.1)?);
-        place.stderr = Some(without_waiting(ends.2)?);
-        place.stdin_ends = false;
-        place.ended = None;
+        let node_state = &mut self.nodes[node];
+        node_state.start_count += 1;
+        node_state.process_count = 0;
+        node_state.compute_ticks = 0;
+        node_state.stdin = Some(set_nonblocking(pipes.0)?);
+        node_state.stdout = Some(set_nonblocking(pipes.1)?);
+        node_state.stderr = Some(set_nonblocking(pipes.2)?);
+        node_state.stdin_closing = false;
+        node_state.exit_status = None;
         let process = self.add_process(node, tid, None);
         self.nodes[node].main = Some(process);
         if let Some(thread) = self.add_thread(tid, process) {
             self.start_session(process);
-            self.prepare(thread);
+            self.prepare_after_exec(thread);
             self.schedule_start(node, thread);
         }
         Ok(())
@@ -111,13 +114,13 @@ impl World {
 
     /// Schedules the first instruction of a node.
     fn schedule_start(&mut self, node: usize, thread: ThreadId) {
-        if !self.settings.staggers_nodes {
-            return self.make_ready(thread, Resume::GoOn);
+        if !self.settings.stagger_nodes {
+            return self.make_ready(thread, ResumeAction::Continue);
         }
-        let jitter_ns = start_jitter_ns(self.settings.seed, node, self.nodes[node].starts);
+        let jitter_ns = start_jitter_ns(self.settings.seed, node, self.nodes[node].start_count);
         let at_ns = self.now_ns.max(self.next_start_ns) + jitter_ns;
         self.next_start_ns = at_ns + START_GAP_NS;
-        self.park(thread, Wait::Ahead, Some(at_ns));
+        self.park(thread, WaitReason::GlobalClock, Some(at_ns));
     }
 
     /// Registers a new process, which inherits its parent's settings.
@@ -127,34 +130,40 @@ impl World {
         tid: Tid,
         parent: Option<ProcessId>,
     ) -> ProcessId {
-        let place = &mut self.nodes[node];
-        let entropy = Entropy::new(self.settings.seed, node, place.starts, place.processes);
-        place.processes += 1;
-        let id = self.new_id();
-        let parents = parent.and_then(|p| self.processes.get(&p));
+        let node_state = &mut self.nodes[node];
+        let entropy = Entropy::new(
+            self.settings.seed,
+            node,
+            node_state.start_count,
+            node_state.process_count,
+        );
+        node_state.process_count += 1;
+        let id = self.allocate_id();
+        let parent_process = parent.and_then(|p| self.processes.get(&p));
         let process = Process {
             node,
             tid,
             parent,
             threads: BTreeSet::new(),
-            // A node's first process becomes the leader of both in `admit`.
-            group: parents.map_or(0, |p| p.group),
-            session: parents.map_or(0, |p| p.session),
-            handle: self.check_resources(handle(tid)),
-            looks_from_inside: parents.is_some_and(|p| p.looks_from_inside),
-            local_ns: parents.map_or(self.now_ns, |p| p.local_ns),
+            // For a node's first process, `register_main_process` sets the group and session.
+            group: parent_process.map_or(0, |p| p.group),
+            session: parent_process.map_or(0, |p| p.session),
+            pidfd: self.check_resources(pidfd_open(tid)),
+            needs_injected_polls: parent_process.is_some_and(|p| p.needs_injected_polls),
+            local_ns: parent_process.map_or(self.now_ns, |p| p.local_ns),
             cpu_ns: 0,
-            page: parents.and_then(|p| p.page),
-            page_bases: parents.map_or([0; 12], |p| p.page_bases),
-            sites: parents.map_or_else(Sites::default, |p| p.sites.clone()),
+            page: parent_process.and_then(|p| p.page),
+            page_clock_offsets: parent_process.map_or([0; 12], |p| p.page_clock_offsets),
+            sites: parent_process.map_or_else(PatchState::default, |p| p.sites.clone()),
             entropy,
-            actions: parents.map_or_else(Actions::default, |p| p.actions.clone()),
-            looks: Looks::default(),
-            gives_way: parents.is_some_and(|p| p.gives_way),
+            signal_actions: parent_process
+                .map_or_else(SignalActions::default, |p| p.signal_actions.clone()),
+            poll_backoff: PollBackoff::default(),
+            has_yielded: parent_process.is_some_and(|p| p.has_yielded),
             timer_fds: BTreeMap::new(),
             posix_timers: BTreeMap::new(),
-            next_timer: 0,
-            ended: None,
+            next_timer_id: 0,
+            exit_status: None,
         };
         self.processes.insert(id, process);
         id
@@ -162,41 +171,42 @@ impl World {
 
     /// Registers a new, stopped thread. Returns `None` if its registers cannot be read.
     pub(super) fn add_thread(&mut self, tid: Tid, process: ProcessId) -> Option<ThreadId> {
-        let registers: Registers = trace::registers(tid)?;
+        let registers: Registers = trace::get_registers(tid)?;
         let node = self.processes[&process].node;
-        let shown = self.ids.next(node);
-        self.ids.bind(shown, tid);
-        let inner = self.nodes[node]
+        let virtual_id = self.ids.allocate(node);
+        self.ids.bind(virtual_id, tid);
+        let namespace_id = self.nodes[node]
             .init
             .as_ref()
-            .and_then(|_| trace::inner_id(tid));
-        self.ids.place(tid, node, inner.unwrap_or(tid));
-        self.figures.threads += 1;
-        let id = self.new_id();
+            .and_then(|_| trace::namespace_tid(tid));
+        self.ids
+            .set_namespace_id(tid, node, namespace_id.unwrap_or(tid));
+        self.stats.threads += 1;
+        let id = self.allocate_id();
         self.threads.insert(
             id,
             Thread {
                 tid,
                 process,
-                state: State::Running,
-                resume: Resume::GoOn,
+                state: ThreadState::Running,
+                resume: ResumeAction::Continue,
                 registers,
-                at_call: false,
-                let_pass: false,
-                written: 0,
-                until_ns: None,
-                watched: Vec::new(),
-                opened: None,
-                amend: super::table::Amend::default(),
-                clear_tid_at: 0,
-                signal: 0,
-                sent_to_process: 0,
-                own_stops: 0,
-                forced: 0,
+                at_syscall_entry: false,
+                pass_next_syscall: false,
+                bytes_written: 0,
+                deadline_ns: None,
+                watched_fds: Vec::new(),
+                pending_fifo_fd: None,
+                fixups: super::table::Fixups::default(),
+                clear_child_tid: 0,
+                pending_signal: 0,
+                process_directed_signals: 0,
+                pending_sigstops: 0,
+                interrupt_count: 0,
                 preempted_at_ticks: None,
                 slices_with_clock_reads: 0,
                 is_busy: false,
-                tried_at_turn: None,
+                last_attempt_slice: None,
             },
         );
         self.process_mut(process).threads.insert(id);
@@ -205,74 +215,81 @@ impl World {
 
     /// Prepares a tracee that is in its exec stop: seeds the `AT_RANDOM` bytes, hides
     /// nondeterministic CPU features and redirects the vDSO to the tracer's clock page.
-    pub(super) fn prepare(&mut self, id: ThreadId) {
+    pub(super) fn prepare_after_exec(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
-        let process = self.process_of_mut(id);
-        (process.page, process.sites) = (None, Sites::default());
+        let process = self.thread_process_mut(id);
+        (process.page, process.sites) = (None, PatchState::default());
         // System calls can be injected only after `execve` has returned.
-        if !step(tid) {
+        if !step_to_syscall_stop(tid) {
             return;
         }
-        let Some(mut registers) = trace::registers(tid) else {
+        let Some(mut registers) = trace::get_registers(tid) else {
             return;
         };
-        let memory = Memory(tid);
-        add_arguments(memory, &mut registers);
+        let memory = TraceeMemory(tid);
+        add_runtime_arguments(memory, &mut registers);
         self.thread_mut(id).registers = registers;
-        let Some(auxv) = stack::read(registers.stack_pointer(), |at| memory.u64(at)) else {
-            self.ledger.lowers(
-                Some(self.node_of(id)),
+        let Some(auxv) = stack::read_auxv(registers.stack_pointer(), |at| memory.read_u64(at))
+        else {
+            self.diagnostics.record_nondeterminism(
+                Some(self.node_index(id)),
                 "the initial stack of the process could not be read",
             );
             return;
         };
-        if let Some(at) = auxv.random_at {
+        if let Some(at) = auxv.random_address {
             let mut bytes = [0; 16];
-            self.process_of_mut(id).entropy.fill(&mut bytes);
+            self.thread_process_mut(id).entropy.fill(&mut bytes);
             memory.write(at, &bytes);
         }
-        hide_features(memory, &auxv);
+        mask_hwcaps(memory, &auxv);
         let image = auxv
-            .vdso_at
+            .vdso_address
             .and_then(|at| Some((at, read_vdso(memory, at)?)));
         if let Some((at, vdso)) = &image
             && let Some(syscall) = vdso.syscall_offset()
         {
-            let caller = Caller {
+            let injector = SyscallInjector {
                 tid,
                 registers,
-                syscall_at: at + syscall,
+                syscall_address: at + syscall,
             };
-            self.hide_processor(id, &caller);
-            if self.install_page(id, &caller, *at, vdso) {
+            self.hide_cpu_features(id, &injector);
+            if self.install_clock_page(id, &injector, *at, vdso) {
                 return;
             }
         }
         // Without the clock page, hide the vDSO so that clock reads cannot bypass the tracer.
-        if let Some(at) = auxv.vdso_entry_at {
-            memory.write(at, &IGNORE.to_le_bytes());
+        if let Some(at) = auxv.vdso_entry_address {
+            memory.write(at, &AT_IGNORE.to_le_bytes());
         }
     }
 
-    fn hide_processor(&mut self, id: ThreadId, caller: &Caller) {
-        if !arch::hide(|number, args| caller.call(number, args)) {
-            self.abilities.hides_random_numbers = false;
-            self.ledger.note(
+    fn hide_cpu_features(&mut self, id: ThreadId, injector: &SyscallInjector) {
+        if !arch::hide_cpu_entropy(|number, args| injector.syscall(number, args)) {
+            self.capabilities.can_hide_hardware_rng = false;
+            self.diagnostics.record_note(
                 None,
                 "RDRAND cannot be disabled on this CPU, so programs that use it are not \
                  deterministic",
             );
             let tid = self.thread(id).tid;
-            if self.images.asks_processor(tid) {
-                let node = self.node_of(id);
-                let what = "uses std::random_device, which relies on RDRAND, and RDRAND cannot be \
+            if self.executables.uses_random_device(tid) {
+                let node = self.node_index(id);
+                let reason = "uses std::random_device, which relies on RDRAND, and RDRAND cannot be \
                      disabled on this CPU";
-                self.ledger.lowers(Some(node), what);
+                self.diagnostics.record_nondeterminism(Some(node), reason);
             }
         }
     }
 
-    fn install_page(&mut self, id: ThreadId, caller: &Caller, vdso_at: u64, vdso: &Vdso) -> bool {
+    fn install_clock_page(
+        &mut self,
+        id: ThreadId,
+        injector: &SyscallInjector,
+        vdso_address: u64,
+        vdso: &Vdso,
+    ) -> bool {
         const READ_WRITE_EXECUTE: u64 = 7;
         const PRIVATE_FIXED_ANONYMOUS: u64 = 0x32;
         let args = [
@@ -283,34 +300,34 @@ impl World {
             u64::MAX,
             0,
         ];
-        if caller.call(libc::SYS_mmap, args) != Some(ADDRESS.cast_signed()) {
+        if injector.syscall(libc::SYS_mmap, args) != Some(ADDRESS.cast_signed()) {
             return false;
         }
-        let bases = self.page_bases(id);
-        let moment = self.moment(id);
-        let page = page::build(moment, &bases);
-        if !trace::write_code(caller.tid, ADDRESS, &page[..]) {
+        let clock_offsets = self.page_clock_offsets(id);
+        let state = self.page_state(id);
+        let page = page::build(state, &clock_offsets);
+        if !trace::write_code(injector.tid, ADDRESS, &page[..]) {
             return false;
         }
         for (function, offset) in vdso.functions() {
             trace::poke(
-                caller.tid,
-                vdso_at + offset,
-                &redirect(page::entry(function)),
+                injector.tid,
+                vdso_address + offset,
+                &encode_vdso_redirect(page::entry_point(function)),
             );
         }
-        let process = self.process_of_mut(id);
-        process.page = Some(moment);
-        process.page_bases = bases;
+        let process = self.thread_process_mut(id);
+        process.page = Some(state);
+        process.page_clock_offsets = clock_offsets;
         true
     }
 }
 
 /// Clears the hardware capability bits of CPU features that would make a run nondeterministic.
-fn hide_features(memory: Memory, auxv: &stack::Auxv) {
-    for (at, hidden) in auxv.hwcaps_at.into_iter().zip(HIDDEN_HWCAPS) {
+fn mask_hwcaps(memory: TraceeMemory, auxv: &stack::Auxv) {
+    for (at, hidden) in auxv.hwcap_addresses.into_iter().zip(HIDDEN_HWCAPS) {
         if let Some(at) = at.filter(|_| hidden != 0)
-            && let Some(features) = memory.u64(at)
+            && let Some(features) = memory.read_u64(at)
         {
             memory.write(at, &(features & !hidden).to_le_bytes());
         }
@@ -318,66 +335,68 @@ fn hide_features(memory: Memory, auxv: &stack::Auxv) {
 }
 
 /// Inserts the tracer's extra arguments for a language runtime before the program's own.
-fn add_arguments(memory: Memory, registers: &mut Registers) {
+fn add_runtime_arguments(memory: TraceeMemory, registers: &mut Registers) {
     let program = std::fs::read_link(format!("/proc/{}/exe", memory.0));
-    let added = runtimes::arguments(&program.unwrap_or_default());
+    let added = runtimes::extra_arguments(&program.unwrap_or_default());
     if added.is_empty() {
         return;
     }
-    let stack = stack::with_arguments(registers.stack_pointer(), added, |at| memory.u64(at));
-    if let Some((begin, bytes)) = stack
-        && memory.write(begin, &bytes)
+    let stack = stack::insert_arguments(registers.stack_pointer(), added, |at| memory.read_u64(at));
+    if let Some((stack_pointer, bytes)) = stack
+        && memory.write(stack_pointer, &bytes)
     {
-        registers.set_stack_pointer(begin);
+        registers.set_stack_pointer(stack_pointer);
         trace::set_registers(memory.0, registers);
     }
 }
 
 /// Injects system calls into a tracee that is stopped outside of a system call.
-struct Caller {
+struct SyscallInjector {
     tid: Tid,
     registers: Registers,
     /// Address of a system call instruction in the tracee.
-    syscall_at: u64,
+    syscall_address: u64,
 }
 
-impl Caller {
-    fn call(&self, number: i64, args: [u64; 6]) -> Option<i64> {
+impl SyscallInjector {
+    fn syscall(&self, number: i64, args: [u64; 6]) -> Option<i64> {
         let mut registers = self.registers;
-        registers.call_from(self.syscall_at, number);
+        registers.prepare_syscall(self.syscall_address, number);
         for (index, value) in args.into_iter().enumerate() {
             registers.set_arg(index, value);
         }
         trace::set_registers(self.tid, &registers);
-        let result = (step(self.tid) && step(self.tid))
-            .then(|| trace::registers(self.tid))
+        let result = (step_to_syscall_stop(self.tid) && step_to_syscall_stop(self.tid))
+            .then(|| trace::get_registers(self.tid))
             .flatten()
-            .map(|r| r.result());
+            .map(|r| r.return_value());
         trace::set_registers(self.tid, &self.registers);
         result
     }
 }
 
 /// Runs the tracee to the next system call entry or exit. Returns `false` on any other outcome.
-fn step(tid: Tid) -> bool {
-    trace::go_on_to_call_end(tid, 0);
+fn step_to_syscall_stop(tid: Tid) -> bool {
+    trace::cont_to_syscall(tid, 0);
     loop {
         match trace::wait(tid) {
-            Waited::Interrupted => {}
-            Waited::Stop(stop) => return stop == Stop::CallDone,
-            Waited::Gone => return false,
+            WaitResult::Interrupted => {}
+            WaitResult::Stop(stop) => return stop == Stop::Syscall,
+            WaitResult::Gone => return false,
         }
     }
 }
 
-fn read_vdso(memory: Memory, at: u64) -> Option<Vdso> {
-    let bytes = memory.block(at, 8192).or_else(|| memory.block(at, 4096))?;
+fn read_vdso(memory: TraceeMemory, at: u64) -> Option<Vdso> {
+    let bytes = memory
+        .read_vec(at, 8192)
+        .or_else(|| memory.read_vec(at, 4096))?;
     Vdso::parse(&bytes)
 }
 
-fn translated(error: &std::io::Error) -> Error {
+fn emulation_error(error: &std::io::Error) -> Error {
     Error::Unavailable {
-        what: format!(
+        reason: format!(
             "cannot read the registers of traced programs, which happens under emulators such as \
              Rosetta or QEMU ({error})"
         ),
@@ -387,25 +406,25 @@ fn translated(error: &std::io::Error) -> Error {
     }
 }
 
-fn start_error(failed: Failed, command: &Command) -> Error {
-    let error = std::io::Error::from_raw_os_error(failed.errno);
-    let what = match failed.step {
-        Step::Execute => {
+fn start_error(launch_error: LaunchError, command: &Command) -> Error {
+    let error = std::io::Error::from_raw_os_error(launch_error.errno);
+    let reason = match launch_error.step {
+        LaunchStep::Exec => {
             return Error::Start {
-                errno: failed.errno,
-                what: format!("{}: {error}", command.program.to_string_lossy()),
+                errno: launch_error.errno,
+                reason: format!("{}: {error}", command.program.to_string_lossy()),
             };
         }
-        Step::Streams => format!("dup2: {error}"),
-        Step::Directory => format!("{}: {error}", command.directory.display()),
-        Step::Sandbox => format!("sandbox: {error}"),
-        Step::Fork => format!("fork: {error}"),
+        LaunchStep::Stdio => format!("dup2: {error}"),
+        LaunchStep::Chdir => format!("{}: {error}", command.directory.display()),
+        LaunchStep::Sandbox => format!("sandbox: {error}"),
+        LaunchStep::Fork => format!("fork: {error}"),
         // QEMU does not implement `ptrace`. Rosetta does, but cannot read registers.
-        Step::Trace if failed.errno == libc::ENOSYS => return translated(&error),
-        Step::Registers => return translated(&error),
-        Step::Trace | Step::Filter => {
+        LaunchStep::Trace if launch_error.errno == libc::ENOSYS => return emulation_error(&error),
+        LaunchStep::Registers => return emulation_error(&error),
+        LaunchStep::Trace | LaunchStep::Filter => {
             return Error::Unavailable {
-                what: format!("ptrace is not permitted ({error})"),
+                reason: format!("ptrace is not permitted ({error})"),
                 hint: "use --time real, or allow ptrace. In Docker, add --security-opt \
                      seccomp=unconfined. On the host, set /proc/sys/kernel/yama/ptrace_scope to 0 \
                      or 1"
@@ -413,5 +432,5 @@ fn start_error(failed: Failed, command: &Command) -> Error {
             };
         }
     };
-    Error::Setup { what }
+    Error::Setup { reason }
 }

@@ -4,27 +4,27 @@ use std::time::Duration;
 
 use super::World;
 use super::table::TimerKey;
-use crate::raw::watch::{TICK_MS, process_ticks};
+use crate::raw::watch::{TICK_MS, process_cpu_ticks};
 
 impl World {
     /// Returns the CPU time that the node's processes have used since it was started, including
     /// that of children reaped by their parents. Reads one `/proc` file per process.
     #[must_use]
-    pub fn processor_time(&self, node: usize) -> Duration {
-        let own = self.processes.values().filter(|p| p.node == node);
-        let ticks: u64 = own.map(|p| process_ticks(p.tid)).sum();
+    pub fn cpu_time(&self, node: usize) -> Duration {
+        let processes = self.processes.values().filter(|p| p.node == node);
+        let ticks: u64 = processes.map(|p| process_cpu_ticks(p.tid)).sum();
         Duration::from_millis(ticks * TICK_MS)
     }
 
     /// Returns the CPU time that the node has spent in long computations since the last call. A
     /// long computation is a time slice without a system call and without a clock read.
-    pub fn take_computing_time(&mut self, node: usize) -> Duration {
-        Duration::from_millis(std::mem::take(&mut self.nodes[node].computed_ticks) * TICK_MS)
+    pub fn take_compute_time(&mut self, node: usize) -> Duration {
+        Duration::from_millis(std::mem::take(&mut self.nodes[node].compute_ticks) * TICK_MS)
     }
 
-    /// Declares whether the caller is waiting for output from the node. Virtual time stands still
+    /// Sets whether the caller is waiting for output from the node. Virtual time does not advance
     /// while such a node computes and [`World::is_self_contained`] holds, so the caller must
-    /// enforce a limit on [`World::take_computing_time`].
+    /// enforce a limit on [`World::take_compute_time`].
     pub fn set_awaited(&mut self, node: usize, is_awaited: bool) {
         self.nodes[node].is_awaited = is_awaited;
     }
@@ -33,11 +33,11 @@ impl World {
     /// system calls in such a node cannot be waiting for anything.
     #[must_use]
     pub fn is_self_contained(&self, node: usize) -> bool {
-        let mut own = self
+        let mut processes = self
             .processes
             .iter()
-            .filter(|(_, p)| p.node == node && p.ended.is_none());
-        let (Some((id, process)), None) = (own.next(), own.next()) else {
+            .filter(|(_, p)| p.node == node && p.exit_status.is_none());
+        let (Some((id, process)), None) = (processes.next(), processes.next()) else {
             return false;
         };
         process.threads.len() == 1

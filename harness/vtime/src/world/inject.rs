@@ -8,61 +8,62 @@
 use super::World;
 use super::table::ThreadId;
 use crate::filter;
-use crate::raw::trace::{self, Stop, Tid, Waited};
+use crate::raw::trace::{self, Stop, Tid, WaitResult};
 
 impl World {
     /// Runs a non-blocking system call in a thread that is stopped in another one, and returns the
-    /// result. The original call restarts when the thread resumes. Returns `None` if it is gone.
+    /// result. The original call restarts when the thread resumes. Returns `None` if the thread has
+    /// exited.
     pub(crate) fn inject(&mut self, id: ThreadId, number: i64, args: [u64; 6]) -> Option<i64> {
         let thread = self.thread(id);
-        let (tid, own, at_call) = (thread.tid, thread.registers, thread.at_call);
-        let mut registers = own;
+        let (tid, saved, at_call) = (thread.tid, thread.registers, thread.at_syscall_entry);
+        let mut registers = saved;
         if at_call {
-            registers.set_call(number);
+            registers.set_syscall_number(number);
         } else {
-            registers.redo(number);
+            registers.restart_syscall(number);
         }
         for (index, value) in args.into_iter().enumerate() {
             registers.set_arg(index, value);
         }
         trace::set_registers(tid, &registers);
         if !at_call {
-            self.rewind_to(id, number)?;
+            self.run_to_syscall_entry(id, number)?;
         }
-        trace::go_on_to_call_end(tid, 0);
-        self.expect(id, Stop::CallDone, trace::go_on_to_call_end)?;
-        let result = trace::registers(tid)?.result();
-        let mut back = own;
-        back.redo(own.call());
-        trace::set_registers(tid, &back);
-        self.thread_mut(id).at_call = false;
+        trace::cont_to_syscall(tid, 0);
+        self.wait_for_stop(id, Stop::Syscall, trace::cont_to_syscall)?;
+        let result = trace::get_registers(tid)?.return_value();
+        let mut restored = saved;
+        restored.restart_syscall(saved.syscall_number());
+        trace::set_registers(tid, &restored);
+        self.thread_mut(id).at_syscall_entry = false;
         Some(result)
     }
 
     /// Runs a rewound thread from the system call instruction to the call's entry or seccomp stop.
-    fn rewind_to(&mut self, id: ThreadId, number: i64) -> Option<()> {
+    fn run_to_syscall_entry(&mut self, id: ThreadId, number: i64) -> Option<()> {
         let tid = self.thread(id).tid;
-        if filter::traps(number) {
-            trace::go_on(tid, 0);
-            self.expect(id, Stop::Call, trace::go_on)
+        if filter::is_trapped(number) {
+            trace::cont(tid, 0);
+            self.wait_for_stop(id, Stop::Seccomp, trace::cont)
         } else {
-            trace::go_on_to_call_end(tid, 0);
-            self.expect(id, Stop::CallDone, trace::go_on_to_call_end)
+            trace::cont_to_syscall(tid, 0);
+            self.wait_for_stop(id, Stop::Syscall, trace::cont_to_syscall)
         }
     }
 
     /// Waits for the `wanted` stop. A signal that arrives first is saved for later delivery.
-    fn expect(&mut self, id: ThreadId, wanted: Stop, go: fn(Tid, i32)) -> Option<()> {
+    fn wait_for_stop(&mut self, id: ThreadId, wanted: Stop, resume: fn(Tid, i32)) -> Option<()> {
         let tid = self.thread(id).tid;
         loop {
             match trace::wait(tid) {
-                Waited::Interrupted => {}
-                Waited::Stop(stop) if stop == wanted => return Some(()),
-                Waited::Stop(Stop::Signal(signal)) => {
-                    self.thread_mut(id).signal = signal;
-                    go(tid, 0);
+                WaitResult::Interrupted => {}
+                WaitResult::Stop(stop) if stop == wanted => return Some(()),
+                WaitResult::Stop(Stop::Signal(signal)) => {
+                    self.thread_mut(id).pending_signal = signal;
+                    resume(tid, 0);
                 }
-                Waited::Stop(_) | Waited::Gone => return None,
+                WaitResult::Stop(_) | WaitResult::Gone => return None,
             }
         }
     }

@@ -3,17 +3,18 @@
 use std::time::Duration;
 
 use super::World;
-use crate::command::{Event, Progress, What};
+use crate::command::{Event, EventKind, Progress};
 use crate::raw::watch::coarse_time_ms;
 
 impl World {
-    /// Closes every node's stdin and runs the nodes until they have exited. Gives up after `grace`
-    /// of virtual time, or of real time without an exit. Passes their output to `on_event`.
+    /// Closes every node's stdin and runs the nodes until they have exited. Passes their events to
+    /// `on_event`. Gives up after `grace` of virtual time, or after `grace` of real time without an
+    /// exit.
     ///
-    /// Virtual time and the ledger are restored afterward, so they exclude the grace period. After
-    /// this call, the world should be used only to kill the remaining nodes.
+    /// Virtual time and the diagnostics are restored afterward, so they exclude the grace period.
+    /// After this call, the world should be used only to kill the remaining nodes.
     pub fn shut_down(&mut self, grace: Duration, mut on_event: impl FnMut(Event)) {
-        let (now_ns, ledger) = (self.now_ns, self.ledger.clone());
+        let (now_ns, diagnostics) = (self.now_ns, self.diagnostics.clone());
         for node in 0..self.nodes.len() {
             self.resume(node);
             self.close_stdin(node);
@@ -22,7 +23,10 @@ impl World {
         let (mut last_exit_ms, mut events) = (coarse_time_ms(), Vec::new());
         while u128::from(coarse_time_ms() - last_exit_ms) < grace.as_millis() {
             let progress = self.run(&mut events);
-            if events.iter().any(|e| matches!(e.what, What::Exited(_))) {
+            if events
+                .iter()
+                .any(|e| matches!(e.kind, EventKind::Exited(_)))
+            {
                 last_exit_ms = coarse_time_ms();
             }
             events.drain(..).for_each(&mut on_event);
@@ -33,6 +37,6 @@ impl World {
                 }
             }
         }
-        (self.now_ns, self.ledger) = (now_ns, ledger);
+        (self.now_ns, self.diagnostics) = (now_ns, diagnostics);
     }
 }

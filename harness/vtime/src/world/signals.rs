@@ -1,111 +1,119 @@
 //! Signal delivery and its effect on blocked threads.
 
 use super::World;
-use super::table::{ProcessId, Resume, Sender, State, ThreadId, Wait};
+use super::table::{ProcessId, ResumeAction, SiginfoLocation, ThreadId, ThreadState, WaitReason};
 use crate::arch::legacy;
 use crate::calls;
-use crate::memory::Memory;
-use crate::model::signals::{Action, Effect, Waiting, bit, receiver};
+use crate::memory::TraceeMemory;
+use crate::model::signals::{
+    BlockedCallKind, SignalAction, SignalEffect, choose_receiver, signal_bit,
+};
 use crate::raw::trace::{self, SignalInfo};
 
 /// Byte offsets of the fields in a signal information structure.
-struct Layout {
+struct SiginfoLayout {
     sender: usize,
     timer: usize,
     overrun: usize,
-    times: usize,
+    cpu_times: usize,
 }
 
 /// Field offsets in `siginfo_t`.
-const INFO: Layout = Layout {
+const SIGINFO: SiginfoLayout = SiginfoLayout {
     sender: 16,
     timer: 16,
     overrun: 20,
-    times: 32,
+    cpu_times: 32,
 };
 
 /// Field offsets in `signalfd_siginfo`.
-const DESCRIPTOR: Layout = Layout {
+const SIGNALFD_SIGINFO: SiginfoLayout = SiginfoLayout {
     sender: 12,
     timer: 24,
     overrun: 32,
-    times: 56,
+    cpu_times: 56,
 };
 
 /// Size of both `siginfo_t` and `signalfd_siginfo`.
-const SIGNAL_BYTES: u64 = 128;
+const SIGINFO_BYTES: u64 = 128;
 
 impl World {
     /// Handles a signal-delivery stop of the running thread.
-    pub(super) fn signal_stop(&mut self, id: ThreadId, signal: i32) {
+    pub(super) fn on_signal_stop(&mut self, id: ThreadId, signal: i32) {
         let thread = self.thread_mut(id);
-        if signal == libc::SIGSTOP && thread.own_stops > 0 {
-            thread.own_stops -= 1;
-            self.go_on(id);
+        if signal == libc::SIGSTOP && thread.pending_sigstops > 0 {
+            thread.pending_sigstops -= 1;
+            self.resume_thread(id);
             return;
         }
-        if signal == libc::SIGSEGV && self.instruction_is_answered(id) {
-            self.go_on(id);
+        if signal == libc::SIGSEGV && self.try_emulate_instruction(id) {
+            self.resume_thread(id);
             return;
         }
         if matches!(
             signal,
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
         ) {
-            let node = self.node_of(id);
-            self.ledger
-                .lowers(Some(node), "sent a stop signal, which was ignored");
-            self.go_on(id);
+            let node = self.node_index(id);
+            self.diagnostics
+                .record_nondeterminism(Some(node), "sent a stop signal, which was ignored");
+            self.resume_thread(id);
             return;
         }
         let tid = self.thread(id).tid;
         if let Some(mut info) = trace::signal_info(tid) {
-            self.put_info_right(id, &mut info, &INFO);
+            self.virtualize_siginfo(id, &mut info, &SIGINFO);
             trace::set_signal_info(tid, &info);
         }
-        if self.ends_process(id, signal) {
-            self.leave_with_all(id, signal);
+        if self.is_fatal_signal(id, signal) {
+            self.exit_process(id, signal);
         } else {
-            self.thread_mut(id).signal = signal;
-            self.go_on(id);
+            self.thread_mut(id).pending_signal = signal;
+            self.resume_thread(id);
         }
     }
 
     /// Emulates an instruction that is trapped because its result is nondeterministic. Returns
     /// `false` if the fault has another cause.
-    fn instruction_is_answered(&mut self, id: ThreadId) -> bool {
+    fn try_emulate_instruction(&mut self, id: ThreadId) -> bool {
         let tid = self.thread(id).tid;
         let mut instructions = std::mem::take(&mut self.instructions);
         let read_clock_ns = || {
             let local_ns = self.read_clock(id);
-            self.clock_of(id).monotonic_ns(local_ns)
+            self.node_clock(id).monotonic_ns(local_ns)
         };
-        let after = trace::registers(tid)
-            .and_then(|registers| instructions.answer(registers, Memory(tid), read_clock_ns));
+        let updated = trace::get_registers(tid).and_then(|registers| {
+            instructions.emulate(registers, TraceeMemory(tid), read_clock_ns)
+        });
         self.instructions = instructions;
-        if let Some(registers) = &after {
+        if let Some(registers) = &updated {
             trace::set_registers(tid, registers);
         }
-        after.is_some()
+        updated.is_some()
     }
 
     /// Rewrites the signal information that the kernel has stored in the tracee's memory, replacing
     /// real values with virtual ones.
-    pub(super) fn put_sender_right(&mut self, id: ThreadId, sender: Sender, result: u64) {
+    pub(super) fn virtualize_stored_siginfo(
+        &mut self,
+        id: ThreadId,
+        sender: SiginfoLocation,
+        result: u64,
+    ) {
         let (at, layout, count) = match sender {
-            Sender::Info(at) => (at, &INFO, 1),
-            Sender::Descriptor(at) => (at, &DESCRIPTOR, result / SIGNAL_BYTES),
+            SiginfoLocation::Siginfo(at) => (at, &SIGINFO, 1),
+            SiginfoLocation::Signalfd(at) => (at, &SIGNALFD_SIGINFO, result / SIGINFO_BYTES),
         };
-        let memory = Memory(self.thread(id).tid);
-        for at in (0..count).map(|index| at + SIGNAL_BYTES * index) {
-            if let Some(mut info) = memory.bytes(at) {
-                self.put_info_right(id, &mut info, layout);
+        let memory = TraceeMemory(self.thread(id).tid);
+        for at in (0..count).map(|index| at + SIGINFO_BYTES * index) {
+            if let Some(mut info) = memory.read_array(at) {
+                self.virtualize_siginfo(id, &mut info, layout);
                 memory.write(at, &info);
             }
         }
     }
 
-    fn put_info_right(&mut self, id: ThreadId, info: &mut SignalInfo, layout: &Layout) {
+    fn virtualize_siginfo(&mut self, id: ThreadId, info: &mut SignalInfo, layout: &SiginfoLayout) {
         let int = |at: usize| std::array::from_fn(|index| info[at + index]);
         let [signal, code, sender, timer] =
             [0, 8, layout.sender, layout.timer].map(|at| i32::from_le_bytes(int(at)));
@@ -117,79 +125,89 @@ impl World {
         if is_child || matches!(code, libc::SI_USER | libc::SI_TKILL) {
             put(
                 layout.sender,
-                self.ids.told_to(self.node_of(id), sender).unwrap_or(0),
+                self.ids
+                    .namespace_to_virtual(self.node_index(id), sender)
+                    .unwrap_or(0),
             );
         }
         let thread = self.thread_mut(id);
-        if code == libc::SI_TKILL && thread.sent_to_process & bit(signal) != 0 {
+        if code == libc::SI_TKILL && thread.process_directed_signals & signal_bit(signal) != 0 {
             put(8, libc::SI_USER);
         }
-        thread.sent_to_process &= !bit(signal);
+        thread.process_directed_signals &= !signal_bit(signal);
         if code == libc::SI_TIMER {
-            let known = self.process_of(id).posix_timers.get(&timer);
-            put(layout.overrun, known.map_or(0, |timer| timer.overruns));
+            let config = self.thread_process(id).posix_timers.get(&timer);
+            put(layout.overrun, config.map_or(0, |timer| timer.overruns));
         }
         if is_child {
             // Zero the child's real CPU times.
-            info[layout.times..layout.times + 16].fill(0);
+            info[layout.cpu_times..layout.cpu_times + 16].fill(0);
         }
     }
 
-    fn ends_process(&self, id: ThreadId, signal: i32) -> bool {
+    fn is_fatal_signal(&self, id: ThreadId, signal: i32) -> bool {
         let ignored = [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
         signal == libc::SIGKILL
-            || self.process_of(id).actions.get(signal) == Action::Default
+            || self.thread_process(id).signal_actions.get(signal) == SignalAction::Default
                 && !ignored.contains(&signal)
     }
 
     /// Sends a signal to a process, as the kernel would.
-    pub(crate) fn send_to_process(&mut self, process: ProcessId, signal: i32) {
+    pub(crate) fn signal_process(&mut self, process: ProcessId, signal: i32) {
         if !self.is_alive(process) {
             return;
         }
         let tid = self.processes[&process].tid;
-        let receiver = self.receiver_of(process, signal);
+        let receiver = self.choose_signal_receiver(process, signal);
         match receiver {
-            Some(to) => trace::signal_thread(tid, self.thread(to).tid, signal),
-            None => trace::signal_process(tid, signal),
+            Some(to) => trace::tgkill(tid, self.thread(to).tid, signal),
+            None => trace::kill(tid, signal),
         }
-        self.signal_sent(process, receiver, signal);
+        self.on_signal_sent(process, receiver, signal);
     }
 
-    pub(super) fn posix_timer_expired(&mut self, process: ProcessId, timer: i32, times: u64) {
+    /// Queues the signal of a POSIX timer, or counts overruns if its signal is already pending.
+    pub(super) fn on_posix_timer_expired(
+        &mut self,
+        process: ProcessId,
+        timer: i32,
+        expirations: u64,
+    ) {
         let Some(owner) = self.processes.get_mut(&process) else {
             return;
         };
         let tid = owner.tid;
-        let Some(known) = owner.posix_timers.get_mut(&timer) else {
+        let Some(config) = owner.posix_timers.get_mut(&timer) else {
             return;
         };
-        let times = i32::try_from(times).unwrap_or(i32::MAX);
+        let expirations = i32::try_from(expirations).unwrap_or(i32::MAX);
         // A timer has at most one pending signal. Further expirations count as overruns.
-        if trace::pending(tid) & bit(known.signal) != 0 {
-            known.overruns = known.overruns.saturating_add(times);
+        if trace::pending_signals(tid) & signal_bit(config.signal) != 0 {
+            config.overruns = config.overruns.saturating_add(expirations);
             return;
         }
-        known.overruns = times - 1;
-        let known = *known;
-        if known.signal == 0 {
+        config.overruns = expirations - 1;
+        let config = *config;
+        if config.signal == 0 {
             return;
         }
-        let named = known.thread.and_then(|shown| self.ids.to_real(shown));
-        let receiver = match named.and_then(|real| self.thread_with(real)) {
-            Some(named) => Some(named),
-            None => self.receiver_of(process, known.signal),
+        let target_tid = config
+            .thread
+            .and_then(|virtual_id| self.ids.to_real(virtual_id));
+        let receiver = match target_tid.and_then(|real| self.find_thread_by_tid(real)) {
+            Some(target) => Some(target),
+            None => self.choose_signal_receiver(process, config.signal),
         };
         let to = receiver.map(|id| self.thread(id).tid);
-        trace::signal_from_timer(tid, to, known.signal, timer, known.value);
+        trace::queue_timer_signal(tid, to, config.signal, timer, config.value);
         match receiver {
-            Some(thread) => self.signal_disturbs(thread, known.signal),
-            None => self.signal_arrived(process, known.signal),
+            Some(thread) => self.on_thread_signaled(thread, config.signal),
+            None => self.on_process_signaled(process, config.signal),
         }
     }
 
     /// Returns the thread with this real thread ID.
-    pub(crate) fn thread_with(&self, tid: trace::Tid) -> Option<ThreadId> {
+    pub(crate) fn find_thread_by_tid(&self, tid: trace::Tid) -> Option<ThreadId> {
         self.threads
             .iter()
             .find(|(_, t)| t.tid == tid)
@@ -199,25 +217,29 @@ impl World {
     /// Chooses the thread that receives a process-directed signal, since the kernel would deliver
     /// it to whichever thread runs first. Returns `None` for `SIGKILL`, for a single-threaded
     /// process, or if all threads block the signal.
-    pub(crate) fn receiver_of(&self, process: ProcessId, signal: i32) -> Option<ThreadId> {
-        let known = &self.processes[&process];
-        if known.threads.len() < 2 || signal == libc::SIGKILL {
+    pub(crate) fn choose_signal_receiver(
+        &self,
+        process: ProcessId,
+        signal: i32,
+    ) -> Option<ThreadId> {
+        let target = &self.processes[&process];
+        if target.threads.len() < 2 || signal == libc::SIGKILL {
             return None;
         }
-        let is_first = |id: &&ThreadId| self.threads[*id].tid == known.tid;
-        let first = known.threads.iter().find(is_first);
-        let main = *first.or(known.threads.first())?;
-        let alive = |id: &&ThreadId| self.threads[*id].state != State::Zombie;
-        let masks = known.threads.iter().filter(alive);
-        receiver(
+        let is_leader = |id: &&ThreadId| self.threads[*id].tid == target.tid;
+        let leader = target.threads.iter().find(is_leader);
+        let main = *leader.or(target.threads.first())?;
+        let alive = |id: &&ThreadId| self.threads[*id].state != ThreadState::Zombie;
+        let masks = target.threads.iter().filter(alive);
+        choose_receiver(
             signal,
             main,
-            masks.map(|id| (*id, self.blocked_in_wait(*id))),
+            masks.map(|id| (*id, self.effective_signal_mask(*id))),
         )
     }
 
     /// Handles a signal that was sent to a process, or to the thread chosen as its receiver.
-    pub(crate) fn signal_sent(
+    pub(crate) fn on_signal_sent(
         &mut self,
         process: ProcessId,
         receiver: Option<ThreadId>,
@@ -225,96 +247,108 @@ impl World {
     ) {
         match receiver {
             Some(to) => {
-                self.thread_mut(to).sent_to_process |= bit(signal);
-                self.signal_disturbs(to, signal);
+                self.thread_mut(to).process_directed_signals |= signal_bit(signal);
+                self.on_thread_signaled(to, signal);
             }
-            None => self.signal_arrived(process, signal),
+            None => self.on_process_signaled(process, signal),
         }
     }
 
     /// Handles a signal that was sent to a process, waking the receiving thread if necessary.
-    pub(crate) fn signal_arrived(&mut self, process: ProcessId, signal: i32) {
+    pub(crate) fn on_process_signaled(&mut self, process: ProcessId, signal: i32) {
         if signal == libc::SIGKILL {
-            self.killed(process);
+            self.on_sigkill(process);
             return;
         }
-        let known = &self.processes[&process];
-        let (node, one) = (known.node, known.threads.first().copied());
+        let target = &self.processes[&process];
+        let (node, first_thread) = (target.node, target.threads.first().copied());
         // The signal may have made a signalfd readable.
-        self.nodes[node].stirred = true;
-        if let Some(to) = self.receiver_of(process, signal).or(one) {
-            self.signal_disturbs(to, signal);
+        self.nodes[node].may_wake = true;
+        if let Some(to) = self
+            .choose_signal_receiver(process, signal)
+            .or(first_thread)
+        {
+            self.on_thread_signaled(to, signal);
         }
     }
 
-    fn killed(&mut self, process: ProcessId) {
+    fn on_sigkill(&mut self, process: ProcessId) {
         let Some(id) = self.processes[&process].threads.first().copied() else {
             return;
         };
-        self.leave_with_all(id, -1);
+        self.exit_process(id, -1);
     }
 
     /// Applies a signal to a waiting thread, which may interrupt or restart its system call.
-    pub(crate) fn signal_disturbs(&mut self, id: ThreadId, signal: i32) {
-        let Some(wait) = self.waits_for(id) else {
+    pub(crate) fn on_thread_signaled(&mut self, id: ThreadId, signal: i32) {
+        let Some(wait) = self.wait_reason(id) else {
             return;
         };
         let waiting = match wait {
-            Wait::Futex if self.thread(id).until_ns.is_some() => Waiting::Sleep,
-            Wait::Futex | Wait::Child => Waiting::Restartable,
-            Wait::Io if self.is_transfer(id) => Waiting::Restartable,
-            Wait::Attempt
-                if !calls::attempts::is_never_restarted(self.thread(id).registers.call()) =>
-            {
-                Waiting::Restartable
+            WaitReason::Futex if self.thread(id).deadline_ns.is_some() => {
+                BlockedCallKind::NonRestartable
             }
-            Wait::Sleep | Wait::Io | Wait::Signal | Wait::Attempt => Waiting::Sleep,
+            WaitReason::Futex | WaitReason::Child => BlockedCallKind::Restartable,
+            WaitReason::Io if self.is_in_transfer_call(id) => BlockedCallKind::Restartable,
+            WaitReason::Retry
+                if !calls::attempts::is_never_restarted(
+                    self.thread(id).registers.syscall_number(),
+                ) =>
+            {
+                BlockedCallKind::Restartable
+            }
+            WaitReason::Sleep | WaitReason::Io | WaitReason::Signal | WaitReason::Retry => {
+                BlockedCallKind::NonRestartable
+            }
             // The kernel decides whether the system call is interrupted or restarted.
-            Wait::Kernel | Wait::Room => {
-                self.make_ready(id, Resume::GoOn);
+            WaitReason::Kernel | WaitReason::BufferSpace => {
+                self.make_ready(id, ResumeAction::Continue);
                 return;
             }
-            Wait::Ahead | Wait::Birth(_) => return,
+            WaitReason::GlobalClock | WaitReason::Vfork(_) => return,
         };
-        let blocked = self.blocked_in_wait(id);
-        let effect = self.process_of(id).actions.effect(signal, blocked, waiting);
-        if let Some(awaited) = self.awaited(id)
-            && (effect != Effect::None || bit(signal) & awaited != 0)
+        let blocked = self.effective_signal_mask(id);
+        let effect = self
+            .thread_process(id)
+            .signal_actions
+            .effect(signal, blocked, waiting);
+        if let Some(awaited) = self.awaited_signals(id)
+            && (effect != SignalEffect::None || signal_bit(signal) & awaited != 0)
         {
             // Let the kernel determine the call's outcome when the thread is next scheduled.
-            self.make_ready(id, Resume::Answer);
+            self.make_ready(id, ResumeAction::RetrySyscall);
             return;
         }
-        let written = self.thread(id).written;
+        let written = self.thread(id).bytes_written;
         match effect {
-            Effect::None => {}
-            Effect::Interrupt | Effect::Restart if written > 0 => {
-                self.end_wait(id, written.cast_signed());
+            SignalEffect::None => {}
+            SignalEffect::Interrupt | SignalEffect::Restart if written > 0 => {
+                self.complete_wait(id, written.cast_signed());
             }
-            Effect::Restart => {
+            SignalEffect::Restart => {
                 self.futexes.cancel(id);
-                self.redo_call(id);
+                self.restart_syscall(id);
             }
-            Effect::Interrupt => {
+            SignalEffect::Interrupt => {
                 self.futexes.cancel(id);
-                self.write_time_left(id);
-                self.end_wait(id, -i64::from(libc::EINTR));
+                self.write_remaining_time(id);
+                self.complete_wait(id, -i64::from(libc::EINTR));
             }
         }
     }
 
     /// Applies pending signals to a thread that has blocked again after retrying its system call.
-    pub(super) fn signals_since(&mut self, id: ThreadId) {
-        let pending = trace::pending(self.thread(id).tid);
-        for signal in (1..=64).filter(|signal| bit(*signal) & pending != 0) {
-            self.signal_disturbs(id, signal);
+    pub(super) fn apply_pending_signals(&mut self, id: ThreadId) {
+        let pending = trace::pending_signals(self.thread(id).tid);
+        for signal in (1..=64).filter(|signal| signal_bit(*signal) & pending != 0) {
+            self.on_thread_signaled(id, signal);
         }
     }
 
     /// Returns whether the thread waits in a read, write or accept call, as opposed to a poll.
-    fn is_transfer(&self, id: ThreadId) -> bool {
+    fn is_in_transfer_call(&self, id: ThreadId) -> bool {
         matches!(
-            self.thread(id).registers.call(),
+            self.thread(id).registers.syscall_number(),
             libc::SYS_read
                 | libc::SYS_readv
                 | libc::SYS_write
@@ -326,52 +360,52 @@ impl World {
     }
 
     /// Returns the thread's effective signal mask, taking its blocking system call into account.
-    fn blocked_in_wait(&self, id: ThreadId) -> u64 {
+    fn effective_signal_mask(&self, id: ThreadId) -> u64 {
         let mask = trace::signal_mask(self.thread(id).tid);
-        if self.waits_for(id).is_none() {
+        if self.wait_reason(id).is_none() {
             return mask;
         }
-        self.own_mask(id)
-            .unwrap_or(mask & !self.awaited(id).unwrap_or(0))
+        self.temporary_signal_mask(id)
+            .unwrap_or(mask & !self.awaited_signals(id).unwrap_or(0))
     }
 
     /// Returns the temporary signal mask passed to the current system call, as in `ppoll`, if any.
-    pub(crate) fn own_mask(&self, id: ThreadId) -> Option<u64> {
+    pub(crate) fn temporary_signal_mask(&self, id: ThreadId) -> Option<u64> {
         let thread = self.thread(id);
-        let memory = Memory(thread.tid);
+        let memory = TraceeMemory(thread.tid);
         let registers = &thread.registers;
-        let at = match registers.call() {
+        let at = match registers.syscall_number() {
             libc::SYS_ppoll => registers.arg(3),
             libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => registers.arg(4),
-            libc::SYS_pselect6 if registers.arg(5) != 0 => memory.u64(registers.arg(5))?,
+            libc::SYS_pselect6 if registers.arg(5) != 0 => memory.read_u64(registers.arg(5))?,
             libc::SYS_rt_sigsuspend => registers.arg(0),
             _ => 0,
         };
-        (at != 0).then(|| memory.u64(at)).flatten()
+        (at != 0).then(|| memory.read_u64(at)).flatten()
     }
 
     /// Returns the signals that end the thread's wait without running a handler, or `None` if its
     /// system call neither waits for signals nor takes a signal mask.
-    fn awaited(&self, id: ThreadId) -> Option<u64> {
+    fn awaited_signals(&self, id: ThreadId) -> Option<u64> {
         let thread = self.thread(id);
-        match thread.registers.call() {
-            libc::SYS_rt_sigtimedwait => Memory(thread.tid).u64(thread.registers.arg(0)),
+        match thread.registers.syscall_number() {
+            libc::SYS_rt_sigtimedwait => TraceeMemory(thread.tid).read_u64(thread.registers.arg(0)),
             legacy::SYS_pause => Some(0),
-            _ => self.own_mask(id).map(|_| 0),
+            _ => self.temporary_signal_mask(id).map(|_| 0),
         }
     }
 
     /// Writes the remaining time of an interrupted sleep to the tracee's memory.
-    fn write_time_left(&self, id: ThreadId) {
+    fn write_remaining_time(&self, id: ThreadId) {
         let thread = self.thread(id);
-        let left_at = match thread.registers.call() {
+        let remaining_address = match thread.registers.syscall_number() {
             libc::SYS_nanosleep => thread.registers.arg(1),
             libc::SYS_clock_nanosleep if thread.registers.arg(1) == 0 => thread.registers.arg(3),
             _ => 0,
         };
-        if left_at != 0 {
-            let left_ns = thread.until_ns.unwrap_or(0).saturating_sub(self.now_ns);
-            Memory(thread.tid).write_timespec(left_at, left_ns);
+        if remaining_address != 0 {
+            let remaining_ns = thread.deadline_ns.unwrap_or(0).saturating_sub(self.now_ns);
+            TraceeMemory(thread.tid).write_timespec(remaining_address, remaining_ns);
         }
     }
 }

@@ -13,41 +13,41 @@ impl World {
     /// Writes `bytes` to a node's stdin, buffering any that do not fit in the pipe. Returns `false`
     /// if the node is not running or its stdin is closed.
     pub fn send(&mut self, node: usize, bytes: &[u8]) -> bool {
-        let place = &mut self.nodes[node];
-        if place.stdin.is_none() || place.stdin_ends {
+        let node_state = &mut self.nodes[node];
+        if node_state.stdin.is_none() || node_state.stdin_closing {
             return false;
         }
-        place.unsent.extend(bytes);
-        self.feed(node);
+        node_state.stdin_buffer.extend(bytes);
+        self.flush_stdin(node);
         self.nodes[node].stdin.is_some()
     }
 
     /// Returns the number of bytes buffered for a node's stdin, excluding those already in the
     /// pipe.
     #[must_use]
-    pub fn unread_bytes(&self, node: usize) -> usize {
-        self.nodes[node].unsent.len()
+    pub fn buffered_stdin_bytes(&self, node: usize) -> usize {
+        self.nodes[node].stdin_buffer.len()
     }
 
     /// Closes a node's stdin once all buffered bytes have been written.
     pub fn close_stdin(&mut self, node: usize) {
-        self.nodes[node].stdin_ends = true;
-        self.feed(node);
+        self.nodes[node].stdin_closing = true;
+        self.flush_stdin(node);
     }
 
     /// Writes buffered bytes to the node's stdin until none are left or the pipe is full.
-    pub(super) fn feed(&mut self, node: usize) {
-        let place = &mut self.nodes[node];
-        let Some(stdin) = &mut place.stdin else {
+    pub(super) fn flush_stdin(&mut self, node: usize) {
+        let node_state = &mut self.nodes[node];
+        let Some(stdin) = &mut node_state.stdin else {
             return;
         };
         let mut broken = false;
-        while !place.unsent.is_empty() {
-            match stdin.write(place.unsent.as_slices().0) {
+        while !node_state.stdin_buffer.is_empty() {
+            match stdin.write(node_state.stdin_buffer.as_slices().0) {
                 Ok(0) => break,
                 Ok(count) => {
-                    place.unsent.drain(..count);
-                    place.stirred = true;
+                    node_state.stdin_buffer.drain(..count);
+                    node_state.may_wake = true;
                 }
                 Err(error) => {
                     broken = error.kind() == std::io::ErrorKind::BrokenPipe;
@@ -55,36 +55,46 @@ impl World {
                 }
             }
         }
-        if broken || place.stdin_ends && place.unsent.is_empty() {
-            place.stdin = None;
-            place.unsent.clear();
-            place.stirred = true;
+        if broken || node_state.stdin_closing && node_state.stdin_buffer.is_empty() {
+            node_state.stdin = None;
+            node_state.stdin_buffer.clear();
+            node_state.may_wake = true;
         }
     }
 
     /// Returns whether `name` (`pipe:[inode]`) is the stdout or stderr pipe of the thread's node.
-    pub(crate) fn is_output(&self, id: ThreadId, name: &[u8]) -> bool {
-        let node = &self.nodes[self.node_of(id)];
+    pub(crate) fn is_output_pipe(&self, id: ThreadId, name: &[u8]) -> bool {
+        let node = &self.nodes[self.node_index(id)];
         let files = [&node.stdout, &node.stderr].into_iter().flatten();
         files
             .filter_map(|file| file.metadata().ok())
-            .any(|about| format!("pipe:[{}]", about.ino()).as_bytes() == name)
+            .any(|metadata| format!("pipe:[{}]", metadata.ino()).as_bytes() == name)
     }
 
     /// Drains a node's stdout and stderr pipes, so that it can keep writing.
-    pub(super) fn drain(&mut self, node: usize) {
-        self.nodes[node].written = [true; 2];
-        self.take_written(node);
+    pub(super) fn drain_output(&mut self, node: usize) {
+        self.nodes[node].output_readable = [true; 2];
+        self.drain_readable_output(node);
     }
 
-    /// Drains only the output pipes that are marked as readable in `written`.
-    pub(super) fn take_written(&mut self, node: usize) {
-        let place = &mut self.nodes[node];
-        let [out, err] = std::mem::take(&mut place.written);
-        let any = out && take_all(&mut place.stdout, &mut place.out, &mut self.buffer);
-        place.stirred |= any;
-        let any = err && take_all(&mut place.stderr, &mut place.err, &mut self.buffer);
-        place.stirred |= any;
+    /// Drains only the output pipes that are marked in `output_readable`.
+    pub(super) fn drain_readable_output(&mut self, node: usize) {
+        let node_state = &mut self.nodes[node];
+        let [out, err] = std::mem::take(&mut node_state.output_readable);
+        let any = out
+            && read_available(
+                &mut node_state.stdout,
+                &mut node_state.stdout_buffer,
+                &mut self.buffer,
+            );
+        node_state.may_wake |= any;
+        let any = err
+            && read_available(
+                &mut node_state.stderr,
+                &mut node_state.stderr_buffer,
+                &mut self.buffer,
+            );
+        node_state.may_wake |= any;
     }
 }
 
@@ -92,7 +102,7 @@ impl World {
 pub(super) const BUFFER_BYTES: usize = 1 << 16;
 
 /// Appends all available bytes to `into` and closes the pipe at EOF. Returns whether any were read.
-fn take_all(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8]) -> bool {
+fn read_available(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8]) -> bool {
     let Some(file) = pipe else {
         return false;
     };

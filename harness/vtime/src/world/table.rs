@@ -9,13 +9,13 @@ use std::rc::Rc;
 use bytes::BytesMut;
 
 use crate::arch::Registers;
-use crate::command::{Exit, TimeNs};
-use crate::image::page::Moment;
+use crate::command::{ExitStatus, TimeNs};
+use crate::image::page::PageState;
 use crate::model::clock::NodeClock;
 use crate::model::entropy::Entropy;
-use crate::model::files::Files;
-use crate::model::looks::Looks;
-use crate::model::signals::Actions;
+use crate::model::files::FileTable;
+use crate::model::looks::PollBackoff;
+use crate::model::signals::SignalActions;
 use crate::raw::trace::Tid;
 
 /// Identifier of a thread within a `World`. Never reused.
@@ -27,47 +27,47 @@ pub(crate) type ProcessId = u32;
 pub(crate) struct Thread {
     pub(crate) tid: Tid,
     pub(crate) process: ProcessId,
-    pub(crate) state: State,
+    pub(crate) state: ThreadState,
     /// Action to take when the thread is next scheduled.
-    pub(crate) resume: Resume,
+    pub(crate) resume: ResumeAction,
     /// Registers saved on entry to the most recent intercepted system call.
     pub(crate) registers: Registers,
     /// Whether the thread is stopped at entry to that call, rather than before the instruction.
-    pub(crate) at_call: bool,
+    pub(crate) at_syscall_entry: bool,
     /// Whether to pass the next intercepted system call straight to the kernel.
-    pub(crate) let_pass: bool,
+    pub(crate) pass_next_syscall: bool,
     /// Bytes written so far, if the current system call is a large write.
-    pub(crate) written: u64,
+    pub(crate) bytes_written: u64,
     /// Deadline of the current wait, in virtual time.
-    pub(crate) until_ns: Option<TimeNs>,
+    pub(crate) deadline_ns: Option<TimeNs>,
     /// File descriptors that can end the wait. If empty, the call itself must be rechecked.
-    pub(crate) watched: Vec<Watched>,
+    pub(crate) watched_fds: Vec<WatchedFd>,
     /// The thread's end of a FIFO, held while `open` waits for the other end to be opened.
-    pub(crate) opened: Option<i32>,
+    pub(crate) pending_fifo_fd: Option<i32>,
     /// Fixups to apply when the current system call returns.
-    pub(crate) amend: Amend,
+    pub(crate) fixups: Fixups,
     /// The `clear_child_tid` address, which is zeroed and woken as a futex on thread exit.
-    pub(crate) clear_tid_at: u64,
+    pub(crate) clear_child_tid: u64,
     /// Signal to deliver when the thread resumes, or 0 for none.
-    pub(crate) signal: i32,
+    pub(crate) pending_signal: i32,
     /// Mask of process-directed signals that this thread was chosen to receive.
-    pub(crate) sent_to_process: u64,
+    pub(crate) process_directed_signals: u64,
     /// Number of `SIGSTOP` signals sent by the tracer that are still pending.
-    pub(crate) own_stops: u32,
+    pub(crate) pending_sigstops: u32,
     /// Number of times the tracer has interrupted the thread. Determines the retry backoff.
-    pub(crate) forced: u32,
-    /// The CPU time of its process when it was last preempted for computing, in ticks of 10 ms.
+    pub(crate) interrupt_count: u32,
+    /// CPU time of the thread's process when the thread was last preempted, in ticks of 10 ms.
     pub(crate) preempted_at_ticks: Option<u64>,
-    /// Number of time slices of long computations in which it read a clock.
+    /// Number of CPU-bound time slices in which the thread read a clock.
     pub(crate) slices_with_clock_reads: u32,
     /// Whether the thread has used up a time slice since it last blocked, ignoring futex waits.
     pub(crate) is_busy: bool,
     /// The global time slice count when the thread was last parked to retry a blocked call.
-    pub(crate) tried_at_turn: Option<u64>,
+    pub(crate) last_attempt_slice: Option<u64>,
 }
 
 /// A file descriptor that a parked thread is waiting on.
-pub(crate) struct Watched {
+pub(crate) struct WatchedFd {
     /// The descriptor's number in the tracee.
     pub(crate) fd: i32,
     /// The `poll` events that end the wait.
@@ -78,20 +78,20 @@ pub(crate) struct Watched {
 
 /// Scheduling state of a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum State {
+pub(crate) enum ThreadState {
     /// Currently running.
     Running,
     /// Runnable and waiting to be scheduled.
     Ready,
     /// Blocked for the given reason.
-    Parked(Wait),
+    Parked(WaitReason),
     /// Exited, but remains a zombie until the other threads of its process exit.
     Zombie,
 }
 
 /// The reason that a thread is parked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wait {
+pub(crate) enum WaitReason {
     /// Waiting for a futex wake.
     Futex,
     /// Sleeping until a deadline.
@@ -99,33 +99,33 @@ pub(crate) enum Wait {
     /// Waiting for a file descriptor to become ready.
     Io,
     /// Waiting for buffer space in a pipe or socket, after a write blocked in the kernel.
-    Room,
+    BufferSpace,
     /// Waiting for a resource such as a lock or a message. The call is retried.
-    Attempt,
+    Retry,
     /// Waiting for a child to exit.
     Child,
     /// Waiting for a signal.
     Signal,
     /// Waiting for the global clock to catch up with the process's local time.
-    Ahead,
+    GlobalClock,
     /// Waiting for the given `vfork` child to exec or exit.
-    Birth(ProcessId),
+    Vfork(ProcessId),
     /// Waiting to resume after being preempted or blocking in a call that is not modeled.
     Kernel,
 }
 
-/// The way in which a thread resumes.
+/// The action to take when a thread is next scheduled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Resume {
+pub(crate) enum ResumeAction {
     /// Continue from the current stop.
-    GoOn,
+    Continue,
     /// Handle the system call that the thread blocked in again.
-    Answer,
+    RetrySyscall,
 }
 
 /// Fixups to apply when a system call returns.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Amend {
+pub(crate) struct Fixups {
     /// Original values of the arguments that the tracer replaced.
     pub(crate) args: [Option<u64>; 6],
     /// Replacement for a positive return value.
@@ -133,18 +133,18 @@ pub(crate) struct Amend {
     /// Address and value of an `int` to write to tracee memory if the call succeeds.
     pub(crate) memory: Option<(u64, i32)>,
     /// Location of signal information whose sender ID must be virtualized.
-    pub(crate) sender: Option<Sender>,
+    pub(crate) sender: Option<SiginfoLocation>,
     /// Whether the call returns file metadata that must be virtualized.
     pub(crate) metadata: bool,
 }
 
 /// Address in tracee memory of a structure that identifies a signal's sender.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Sender {
+pub(crate) enum SiginfoLocation {
     /// A `siginfo_t`.
-    Info(u64),
+    Siginfo(u64),
     /// A buffer of `signalfd_siginfo` records read from a signalfd.
-    Descriptor(u64),
+    Signalfd(u64),
 }
 
 /// A traced process.
@@ -158,47 +158,48 @@ pub(crate) struct Process {
     pub(crate) group: i32,
     pub(crate) session: i32,
     /// A pidfd for duplicating the process's file descriptors, or `None` if unavailable.
-    pub(crate) handle: Option<OwnedFd>,
+    pub(crate) pidfd: Option<OwnedFd>,
     /// Whether polling must happen in the tracee, because it or an ancestor created a signalfd.
-    pub(crate) looks_from_inside: bool,
+    pub(crate) needs_injected_polls: bool,
     /// Local virtual time, which runs ahead of the global clock as the process does work.
     pub(crate) local_ns: TimeNs,
     pub(crate) cpu_ns: TimeNs,
     /// Last known contents of the clock page, or `None` if the process has no clock page.
-    pub(crate) page: Option<Moment>,
-    pub(crate) page_bases: [u64; 12],
-    pub(crate) sites: Sites,
+    pub(crate) page: Option<PageState>,
+    /// Last known clock offsets in the clock page, indexed by clock ID.
+    pub(crate) page_clock_offsets: [u64; 12],
+    pub(crate) sites: PatchState,
     pub(crate) entropy: Entropy,
-    pub(crate) actions: Actions,
-    pub(crate) looks: Looks,
+    pub(crate) signal_actions: SignalActions,
+    pub(crate) poll_backoff: PollBackoff,
     /// Whether the process has ever yielded, and so may yield again without a ptrace stop.
-    pub(crate) gives_way: bool,
+    pub(crate) has_yielded: bool,
     /// The process's timerfds, by file descriptor number.
     pub(crate) timer_fds: BTreeMap<i32, TimerFd>,
     /// POSIX timers, by timer ID.
     pub(crate) posix_timers: BTreeMap<i32, PosixTimer>,
-    pub(crate) next_timer: i32,
+    pub(crate) next_timer_id: i32,
     /// Exit status, kept from the time the process exits until its parent reaps it.
-    pub(crate) ended: Option<Exit>,
+    pub(crate) exit_status: Option<ExitStatus>,
 }
 
 /// State of system call site patching for one process.
 #[derive(Clone, Default)]
-pub(crate) struct Sites {
+pub(crate) struct PatchState {
     /// Number of intercepted system calls that were candidates for patching.
     pub(crate) calls: u32,
     /// Sites already considered for patching, by the address after the system call instruction.
     pub(crate) seen: BTreeSet<u64>,
     /// Address of the next free trampoline slot, by area.
-    pub(crate) next: BTreeMap<u64, u64>,
+    pub(crate) next_slots: BTreeMap<u64, u64>,
 }
 
 /// A timer created by `timerfd_create`.
 pub(crate) struct TimerFd {
     /// The tracer's duplicate of the file descriptor, or `None` if it cannot be duplicated.
     pub(crate) descriptor: Option<Rc<OwnedFd>>,
-    /// Identity of the underlying file, used to detect reuse of the descriptor number.
-    pub(crate) identity: Option<String>,
+    /// The `eventfd-id` of the underlying file, used to detect reuse of the descriptor number.
+    pub(crate) eventfd_id: Option<String>,
 }
 
 /// A timer created by `timer_create`.
@@ -219,7 +220,7 @@ pub(crate) enum TimerKey {
     /// The deadline of a parked thread.
     Thread(ThreadId),
     /// A timerfd.
-    Descriptor(ProcessId, i32),
+    TimerFd(ProcessId, i32),
     /// The timer shared by `setitimer` and `alarm`.
     Alarm(ProcessId),
     /// A POSIX timer created by `timer_create`.
@@ -229,22 +230,25 @@ pub(crate) enum TimerKey {
 /// A node: one program and its process tree. The entry persists across restarts.
 #[derive(Default)]
 pub(crate) struct Node {
-    pub(crate) starts: u32,
+    /// Number of times that the node has been started.
+    pub(crate) start_count: u32,
     /// Number of processes created since the node last started.
-    pub(crate) processes: u32,
+    pub(crate) process_count: u32,
     pub(crate) main: Option<ProcessId>,
     /// The init process that keeps the node's namespaces alive, if it has any.
-    pub(crate) init: Option<sandbox::Init>,
+    pub(crate) init: Option<sandbox::InitProcess>,
     /// Whether the node is prevented from leaving files outside its directory.
     pub(crate) is_confined: bool,
     pub(crate) stdin: Option<File>,
-    pub(crate) unsent: VecDeque<u8>,
-    pub(crate) stdin_ends: bool,
+    /// Input that does not yet fit in the stdin pipe.
+    pub(crate) stdin_buffer: VecDeque<u8>,
+    /// Whether to close stdin once the buffered input has been written.
+    pub(crate) stdin_closing: bool,
     pub(crate) stdout: Option<File>,
     pub(crate) stderr: Option<File>,
     /// Output that has been read from stdout but not yet reported.
-    pub(crate) out: BytesMut,
-    pub(crate) err: BytesMut,
+    pub(crate) stdout_buffer: BytesMut,
+    pub(crate) stderr_buffer: BytesMut,
     pub(crate) paused: bool,
     pub(crate) clock: NodeClock,
     /// Initial working directory of the main process, with symlinks resolved.
@@ -252,25 +256,26 @@ pub(crate) struct Node {
     /// Path of that directory inside the sandbox, if the sandbox has its own mounts.
     pub(crate) mount_point: Option<PathBuf>,
     /// CPU time spent without system calls and not yet reported, in ticks of 10 ms.
-    pub(crate) computed_ticks: u64,
+    pub(crate) compute_ticks: u64,
     /// Whether the caller is waiting for the node's output. See `World::set_awaited`.
     pub(crate) is_awaited: bool,
     /// Files that the node wrote outside its directory. Some may have been deleted since.
-    pub(crate) left_outside: BTreeSet<PathBuf>,
+    pub(crate) external_files: BTreeSet<PathBuf>,
     /// Virtual metadata of the files that the node has observed.
-    pub(crate) files: Files,
+    pub(crate) files: FileTable,
     /// Whether something has happened that may unblock one of the node's threads.
-    pub(crate) stirred: bool,
+    pub(crate) may_wake: bool,
     /// Whether the node may have events to report.
-    pub(crate) active: bool,
+    pub(crate) may_have_events: bool,
     /// Whether the stdout and stderr pipes, respectively, may have data to read.
-    pub(crate) written: [bool; 2],
-    pub(crate) ended: Option<Exit>,
+    pub(crate) output_readable: [bool; 2],
+    /// Exit status of the main process, until it is reported.
+    pub(crate) exit_status: Option<ExitStatus>,
 }
 
 impl Node {
     /// Returns the path of the node's directory as its processes see it.
-    pub(crate) fn inner_directory(&self) -> &Path {
+    pub(crate) fn visible_directory(&self) -> &Path {
         self.mount_point.as_ref().unwrap_or(&self.directory)
     }
 }

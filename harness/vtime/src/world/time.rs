@@ -1,34 +1,40 @@
 //! The global virtual clock, per-process local time, and timer expiration.
 
 use super::World;
-use super::table::{ProcessId, ThreadId, TimerKey, Wait};
+use super::table::{ProcessId, ThreadId, TimerKey, WaitReason};
 use crate::calls::{inside, look};
 use crate::command::TimeNs;
-use crate::image::page::{self, Moment};
-use crate::memory::Memory;
-use crate::model::clock::{Kind, NodeClock, READ_NS};
-use crate::model::timers::Expired;
-use crate::raw::descriptors::tick;
+use crate::image::page::{self, PageState};
+use crate::memory::TraceeMemory;
+use crate::model::clock::{CLOCK_READ_COST_NS, ClockKind, NodeClock};
+use crate::model::timers::ExpiredTimer;
+use crate::raw::descriptors::eventfd_add;
 
 impl World {
     /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.
     /// Timers due before `time_ns` fire late, so do not advance past [`World::next_deadline_ns`].
     pub fn advance_to(&mut self, time_ns: TimeNs) {
         self.now_ns = self.now_ns.max(time_ns);
-        for Expired { key, times } in self.timers.expire(self.now_ns) {
+        for ExpiredTimer {
+            key,
+            expirations: times,
+        } in self.timers.expire(self.now_ns)
+        {
             match key {
                 TimerKey::Thread(id) => {
                     self.timers.clear(key);
-                    self.wait_is_over(id);
+                    self.on_wait_timeout(id);
                 }
-                TimerKey::Descriptor(process, fd) => self.timer_fd_expired(process, fd, times),
-                TimerKey::Alarm(process) => self.send_to_process(process, libc::SIGALRM),
-                TimerKey::Posix(process, timer) => self.posix_timer_expired(process, timer, times),
+                TimerKey::TimerFd(process, fd) => self.on_timer_fd_expired(process, fd, times),
+                TimerKey::Alarm(process) => self.signal_process(process, libc::SIGALRM),
+                TimerKey::Posix(process, timer) => {
+                    self.on_posix_timer_expired(process, timer, times)
+                }
             }
         }
     }
 
-    fn timer_fd_expired(&mut self, id: ProcessId, fd: i32, times: u64) {
+    fn on_timer_fd_expired(&mut self, id: ProcessId, fd: i32, expirations: u64) {
         let Some(process) = self.processes.get(&id) else {
             return;
         };
@@ -36,30 +42,39 @@ impl World {
         let Some(timer) = process.timer_fds.get(&fd) else {
             return;
         };
-        if look::identity(process.tid, fd) != timer.identity {
+        if look::eventfd_id(process.tid, fd) != timer.eventfd_id {
             // The timerfd was closed. Its number is now unused or refers to another file.
-            self.timers.clear(TimerKey::Descriptor(id, fd));
+            self.timers.clear(TimerKey::TimerFd(id, fd));
             self.process_mut(id).timer_fds.remove(&fd);
             return;
         }
         if let Some(descriptor) = &timer.descriptor {
-            tick(descriptor, times, false);
-        } else if let Some(thread) = self.one_that_waits(id) {
-            inside::add_to_counter(self, thread, fd, times);
+            eventfd_add(descriptor, expirations, false);
+        } else if let Some(thread) = self.find_injectable_thread(id) {
+            inside::add_to_eventfd(self, thread, fd, expirations);
         }
-        self.nodes[node].stirred = true;
+        self.nodes[node].may_wake = true;
     }
 
     /// Finds a thread of `process` that is parked in a system call and can run an injected call.
-    fn one_that_waits(&self, process: ProcessId) -> Option<ThreadId> {
-        let waits = |id: &&ThreadId| {
-            let wait = self.waits_for(**id);
+    fn find_injectable_thread(&self, process: ProcessId) -> Option<ThreadId> {
+        let is_injectable = |id: &&ThreadId| {
+            let wait = self.wait_reason(**id);
             !matches!(
                 wait,
-                None | Some(Wait::Ahead | Wait::Kernel | Wait::Room | Wait::Birth(_))
+                None | Some(
+                    WaitReason::GlobalClock
+                        | WaitReason::Kernel
+                        | WaitReason::BufferSpace
+                        | WaitReason::Vfork(_)
+                )
             )
         };
-        self.processes[&process].threads.iter().find(waits).copied()
+        self.processes[&process]
+            .threads
+            .iter()
+            .find(is_injectable)
+            .copied()
     }
 
     /// Returns the timestamp for output that the node has just written.
@@ -72,103 +87,106 @@ impl World {
     /// Returns whether the thread's process is ahead of the global clock by more than the
     /// lookahead.
     pub(crate) fn is_ahead(&self, id: ThreadId) -> bool {
-        self.process_of(id).local_ns > self.now_ns + self.settings.lookahead_ns
+        self.thread_process(id).local_ns > self.now_ns + self.settings.lookahead_ns
     }
 
     /// Charges the thread's process for one clock read and returns its new local time.
     pub(crate) fn read_clock(&mut self, id: ThreadId) -> TimeNs {
-        self.spend(id, READ_NS);
-        self.process_of(id).local_ns
+        self.charge_time(id, CLOCK_READ_COST_NS);
+        self.thread_process(id).local_ns
     }
 
     /// Advances the local time and CPU time of the thread's process by `ns`.
-    pub(crate) fn spend(&mut self, id: ThreadId, ns: TimeNs) {
-        let process = self.process_of_mut(id);
+    pub(crate) fn charge_time(&mut self, id: ThreadId, ns: TimeNs) {
+        let process = self.thread_process_mut(id);
         process.local_ns += ns;
         process.cpu_ns += ns;
     }
 
     /// Charges virtual time for an empty poll, so that busy-waiting advances the clock.
-    pub(crate) fn spend_on_idle_look(&mut self, id: ThreadId) {
-        let price_ns = self.process_of_mut(id).looks.price_ns();
-        self.spend(id, price_ns);
+    pub(crate) fn charge_empty_poll(&mut self, id: ThreadId) {
+        let cost_ns = self.thread_process_mut(id).poll_backoff.record_empty_poll();
+        self.charge_time(id, cost_ns);
     }
 
-    pub(crate) fn clock_of(&self, id: ThreadId) -> NodeClock {
-        self.nodes[self.node_of(id)].clock
+    /// Returns the clocks of the thread's node.
+    pub(crate) fn node_clock(&self, id: ThreadId) -> NodeClock {
+        self.nodes[self.node_index(id)].clock
     }
 
-    /// Returns the deadline of a wait that starts now and lasts `lasting_ns` on the node's clock.
-    pub(crate) fn after_ns(&self, id: ThreadId, lasting_ns: u64) -> TimeNs {
-        let real_ns = self.clock_of(id).lasting_ns(lasting_ns);
-        self.process_of(id).local_ns.saturating_add(real_ns)
+    /// Returns the deadline of a wait that starts now and lasts `duration_ns` on the node's clock.
+    pub(crate) fn relative_deadline_ns(&self, id: ThreadId, duration_ns: u64) -> TimeNs {
+        let world_ns = self.node_clock(id).to_world_duration_ns(duration_ns);
+        self.thread_process(id).local_ns.saturating_add(world_ns)
     }
 
-    /// Returns the virtual time at which the node's `clock` will read `shown_ns`.
-    pub(crate) fn when_shown_ns(&self, id: ThreadId, clock: i32, shown_ns: u64) -> TimeNs {
-        self.clock_of(id).when_shown_ns(Kind::of(clock), shown_ns)
+    /// Returns the virtual time at which the node's `clock` will read `reading_ns`.
+    pub(crate) fn absolute_deadline_ns(&self, id: ThreadId, clock: i32, reading_ns: u64) -> TimeNs {
+        self.node_clock(id)
+            .to_world_time_ns(ClockKind::from_id(clock), reading_ns)
     }
 
     /// Returns the current value of `clock` as the thread sees it.
-    pub(crate) fn shown_ns(&self, id: ThreadId, clock: i32) -> u64 {
-        let process = self.process_of(id);
-        match Kind::of(clock) {
-            Kind::Wall => self.clock_of(id).wall_ns(process.local_ns),
-            Kind::Monotonic => self.clock_of(id).monotonic_ns(process.local_ns),
-            Kind::Cpu => process.cpu_ns,
+    pub(crate) fn clock_reading_ns(&self, id: ThreadId, clock: i32) -> u64 {
+        let process = self.thread_process(id);
+        match ClockKind::from_id(clock) {
+            ClockKind::Wall => self.node_clock(id).wall_ns(process.local_ns),
+            ClockKind::Monotonic => self.node_clock(id).monotonic_ns(process.local_ns),
+            ClockKind::Cpu => process.cpu_ns,
         }
     }
 
     /// Updates the process's local time, CPU time and empty poll count from its clock page.
-    pub(super) fn read_page(&mut self, id: ThreadId) {
+    pub(super) fn read_clock_page(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
-        let clock = self.clock_of(id);
-        let process = self.process_of_mut(id);
+        let clock = self.node_clock(id);
+        let process = self.thread_process_mut(id);
         if let Some(page) = &mut process.page
-            && let Some((ns, looks_in_vain)) = page::read(|| Memory(tid).bytes(page::LOCAL))
+            && let Some((ns, empty_polls)) =
+                page::decode_state(|| TraceeMemory(tid).read_array(page::LOCAL_TIME))
         {
-            (page.local_ns, page.looks_in_vain) = (ns, looks_in_vain);
-            process.looks.continue_from(looks_in_vain);
-            let shown_ns = ns.saturating_sub(process.local_ns);
-            process.cpu_ns += shown_ns;
+            (page.local_ns, page.empty_polls) = (ns, empty_polls);
+            process.poll_backoff.set_empty_polls(empty_polls);
+            let elapsed_ns = ns.saturating_sub(process.local_ns);
+            process.cpu_ns += elapsed_ns;
             // The page ignores drift, and a clock must not fall behind a value it has returned.
-            process.local_ns += clock.lasting_ns(shown_ns);
+            process.local_ns += clock.to_world_duration_ns(elapsed_ns);
         }
     }
 
     /// Writes the process's current time and clock offsets to its clock page, if they changed.
-    pub(super) fn write_page(&mut self, id: ThreadId) {
+    pub(super) fn write_clock_page(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
-        let Some(known) = self.process_of(id).page else {
+        let Some(current) = self.thread_process(id).page else {
             return;
         };
-        let (bases, moment) = (self.page_bases(id), self.moment(id));
-        let process = self.process_of_mut(id);
-        if known != moment {
-            process.page = Some(moment);
-            Memory(tid).write(page::LOCAL, &moment.to_bytes());
+        let (offsets, state) = (self.page_clock_offsets(id), self.page_state(id));
+        let process = self.thread_process_mut(id);
+        if current != state {
+            process.page = Some(state);
+            TraceeMemory(tid).write(page::LOCAL_TIME, &state.to_bytes());
         }
-        if process.page_bases != bases {
-            process.page_bases = bases;
-            let bytes: Vec<u8> = bases.iter().flat_map(|b| b.to_le_bytes()).collect();
-            Memory(tid).write(page::BASES, &bytes);
+        if process.page_clock_offsets != offsets {
+            process.page_clock_offsets = offsets;
+            let bytes: Vec<u8> = offsets.iter().flat_map(|b| b.to_le_bytes()).collect();
+            TraceeMemory(tid).write(page::CLOCK_OFFSETS, &bytes);
         }
     }
 
     /// Returns the state that the clock page must hold while this thread runs.
-    pub(super) fn moment(&self, id: ThreadId) -> Moment {
-        let (thread, process) = (self.thread(id), self.process_of(id));
-        let shown = |real| self.ids.to_virtual(real).unwrap_or(real);
+    pub(super) fn page_state(&self, id: ThreadId) -> PageState {
+        let (thread, process) = (self.thread(id), self.thread_process(id));
+        let to_virtual = |real| self.ids.to_virtual(real).unwrap_or(real);
         // Only the trampolines of patched call sites read the IDs.
-        let asks = !process.sites.next.is_empty();
-        Moment {
+        let needs_ids = !process.sites.next_slots.is_empty();
+        PageState {
             local_ns: process.local_ns,
             limit_ns: self.now_ns + self.settings.lookahead_ns,
-            looks_in_vain: process.looks.in_vain(),
-            has_others: process.gives_way && self.has_ready_sibling(id),
-            traps_reads: process.looks_from_inside,
-            ids: if asks {
-                [shown(process.tid), shown(thread.tid)]
+            empty_polls: process.poll_backoff.empty_polls(),
+            has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
+            trap_reads: process.needs_injected_polls,
+            ids: if needs_ids {
+                [to_virtual(process.tid), to_virtual(thread.tid)]
             } else {
                 [0; 2]
             },
@@ -176,16 +194,18 @@ impl World {
     }
 
     /// Returns the offsets that the clock page adds to local time, indexed by clock ID.
-    pub(super) fn page_bases(&self, id: ThreadId) -> [u64; 12] {
-        let local_ns = self.process_of(id).local_ns;
+    pub(super) fn page_clock_offsets(&self, id: ThreadId) -> [u64; 12] {
+        let local_ns = self.thread_process(id).local_ns;
         let [wall, monotonic] = [libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC]
-            .map(|clock| self.shown_ns(id, clock).wrapping_sub(local_ns));
+            .map(|clock| self.clock_reading_ns(id, clock).wrapping_sub(local_ns));
         // The offset of CPU time changes whenever the global clock advances, so the page falls back
         // to the system call for CPU clocks.
-        std::array::from_fn(|clock| match Kind::of(i32::try_from(clock).unwrap_or(0)) {
-            Kind::Wall => wall,
-            Kind::Monotonic => monotonic,
-            Kind::Cpu => 0,
-        })
+        std::array::from_fn(
+            |clock| match ClockKind::from_id(i32::try_from(clock).unwrap_or(0)) {
+                ClockKind::Wall => wall,
+                ClockKind::Monotonic => monotonic,
+                ClockKind::Cpu => 0,
+            },
+        )
     }
 }

@@ -3,21 +3,21 @@
 use std::os::fd::AsRawFd;
 
 use super::World;
-use super::table::{Node, Process, Resume, State, ThreadId, TimerKey, Wait};
-use crate::calls::{self, ready::End};
+use super::table::{Node, Process, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
+use crate::calls::{self, ready::WaitProgress};
 use crate::command::TimeNs;
 use crate::model::timers::Timer;
-use crate::raw::descriptors::which_have_events;
+use crate::raw::descriptors::poll_all;
 use crate::raw::trace;
 
 impl World {
     /// Parks a thread on `wait`, with an optional deadline in virtual time.
-    pub(crate) fn park(&mut self, id: ThreadId, wait: Wait, until_ns: Option<TimeNs>) {
+    pub(crate) fn park(&mut self, id: ThreadId, wait: WaitReason, deadline_ns: Option<TimeNs>) {
         let thread = self.thread_mut(id);
-        thread.state = State::Parked(wait);
-        thread.until_ns = until_ns;
+        thread.state = ThreadState::Parked(wait);
+        thread.deadline_ns = deadline_ns;
         let key = TimerKey::Thread(id);
-        match until_ns {
+        match deadline_ns {
             Some(next_ns) => {
                 let interval_ns = 0;
                 self.timers.set(
@@ -35,162 +35,170 @@ impl World {
     }
 
     /// Cancels the thread's deadline and adds the thread to the run queue.
-    pub(crate) fn make_ready(&mut self, id: ThreadId, resume: Resume) {
+    pub(crate) fn make_ready(&mut self, id: ThreadId, resume: ResumeAction) {
         self.timers.clear(TimerKey::Thread(id));
         let thread = self.thread_mut(id);
-        thread.state = State::Ready;
+        thread.state = ThreadState::Ready;
         thread.resume = resume;
-        if resume == Resume::GoOn {
-            thread.watched.clear();
+        if resume == ResumeAction::Continue {
+            thread.watched_fds.clear();
         }
-        self.schedule.add(id);
+        self.scheduler.enqueue(id);
     }
 
     /// Completes the system call that a thread is parked in with `result`, and makes it runnable.
-    pub(crate) fn end_wait(&mut self, id: ThreadId, result: i64) {
+    pub(crate) fn complete_wait(&mut self, id: ThreadId, result: i64) {
         self.set_result(id, result);
-        self.make_ready(id, Resume::GoOn);
+        self.make_ready(id, ResumeAction::Continue);
     }
 
     /// Rewinds a parked thread so that it restarts its system call, and makes it runnable.
-    pub(super) fn redo_call(&mut self, id: ThreadId) {
+    pub(super) fn restart_syscall(&mut self, id: ThreadId) {
         let thread = self.thread_mut(id);
-        let call = thread.registers.call();
+        let call = thread.registers.syscall_number();
         let mut registers = thread.registers;
-        registers.redo(call);
+        registers.restart_syscall(call);
         trace::set_registers(thread.tid, &registers);
-        self.make_ready(id, Resume::GoOn);
+        self.make_ready(id, ResumeAction::Continue);
     }
 
     /// Returns the reason that a thread is parked, or `None` if it is not parked.
-    pub(crate) fn waits_for(&self, id: ThreadId) -> Option<Wait> {
+    pub(crate) fn wait_reason(&self, id: ThreadId) -> Option<WaitReason> {
         match self.threads.get(&id)?.state {
-            State::Parked(wait) => Some(wait),
-            State::Running | State::Ready | State::Zombie => None,
+            ThreadState::Parked(wait) => Some(wait),
+            ThreadState::Running | ThreadState::Ready | ThreadState::Zombie => None,
         }
     }
 
     /// Handles the expiration of a parked thread's deadline.
-    pub(super) fn wait_is_over(&mut self, id: ThreadId) {
-        let Some(wait) = self.waits_for(id) else {
+    pub(super) fn on_wait_timeout(&mut self, id: ThreadId) {
+        let Some(wait) = self.wait_reason(id) else {
             return;
         };
-        let until_ns = self.thread(id).until_ns;
-        let process = self.process_of_mut(id);
-        process.local_ns = process.local_ns.max(until_ns.unwrap_or(0));
+        let deadline_ns = self.thread(id).deadline_ns;
+        let process = self.thread_process_mut(id);
+        process.local_ns = process.local_ns.max(deadline_ns.unwrap_or(0));
         match wait {
-            Wait::Futex => {
+            WaitReason::Futex => {
                 self.futexes.cancel(id);
-                self.end_wait(id, -i64::from(libc::ETIMEDOUT));
+                self.complete_wait(id, -i64::from(libc::ETIMEDOUT));
             }
-            Wait::Sleep => self.end_wait(id, 0),
-            Wait::Io => {
-                calls::ready::clear_results(self, id);
-                calls::ready::tell_time_left(self, id);
-                self.end_wait(id, 0);
+            WaitReason::Sleep => self.complete_wait(id, 0),
+            WaitReason::Io => {
+                calls::ready::clear_fd_sets(self, id);
+                calls::ready::write_remaining_timeout(self, id);
+                self.complete_wait(id, 0);
             }
-            Wait::Signal => self.end_wait(id, -i64::from(libc::EAGAIN)),
-            Wait::Ahead => self.make_ready(id, Resume::GoOn),
-            Wait::Kernel => self.try_again(id),
-            Wait::Attempt => {
-                let call = self.thread(id).registers.call();
-                self.end_wait(id, -i64::from(calls::attempts::too_late(call)));
+            WaitReason::Signal => self.complete_wait(id, -i64::from(libc::EAGAIN)),
+            WaitReason::GlobalClock => self.make_ready(id, ResumeAction::Continue),
+            WaitReason::Kernel => self.retry_blocked_call(id),
+            WaitReason::Retry => {
+                let call = self.thread(id).registers.syscall_number();
+                self.complete_wait(id, -i64::from(calls::attempts::timeout_errno(call)));
             }
-            Wait::Child | Wait::Room | Wait::Birth(_) => {}
+            WaitReason::Child | WaitReason::BufferSpace | WaitReason::Vfork(_) => {}
         }
     }
 
     /// Wakes threads whose wait for I/O, a child or a resource is over, checking only nodes with
     /// recent activity. Returns whether any thread was woken.
-    pub(super) fn wake_whoever_can_go_on(&mut self) -> bool {
+    pub(super) fn wake_unblocked_threads(&mut self) -> bool {
         for node in 0..self.nodes.len() {
-            self.feed(node);
+            self.flush_stdin(node);
         }
-        let mut any = false;
-        for id in self.whose_wait_may_end() {
-            let end = match self.waits_for(id) {
-                Some(Wait::Io) => calls::ready::end_of_wait(self, id),
-                Some(Wait::Room) => {
-                    self.make_ready(id, Resume::GoOn);
-                    any = true;
+        let mut woke_any = false;
+        for id in self.find_wakeup_candidates() {
+            let progress = match self.wait_reason(id) {
+                Some(WaitReason::Io) => calls::ready::poll_wait(self, id),
+                Some(WaitReason::BufferSpace) => {
+                    self.make_ready(id, ResumeAction::Continue);
+                    woke_any = true;
                     continue;
                 }
-                Some(Wait::Attempt) => calls::attempts::end_of_wait(self, id),
-                Some(Wait::Child) if calls::children::is_ready(self, id) => End::AnswerAgain,
-                _ => End::NotYet,
+                Some(WaitReason::Retry) => calls::attempts::poll_wait(self, id),
+                Some(WaitReason::Child) if calls::children::is_ready(self, id) => {
+                    WaitProgress::Retry
+                }
+                _ => WaitProgress::Pending,
             };
-            match end {
-                End::NotYet => continue,
-                End::AnswerAgain => self.make_ready(id, Resume::Answer),
-                End::Result(result) => {
+            match progress {
+                WaitProgress::Pending => continue,
+                WaitProgress::Retry => self.make_ready(id, ResumeAction::RetrySyscall),
+                WaitProgress::Complete(result) => {
                     let now_ns = self.now_ns;
-                    let process = self.process_of_mut(id);
+                    let process = self.thread_process_mut(id);
                     process.local_ns = process.local_ns.max(now_ns);
-                    calls::ready::tell_time_left(self, id);
-                    self.end_wait(id, result);
+                    calls::ready::write_remaining_timeout(self, id);
+                    self.complete_wait(id, result);
                 }
             }
-            any = true;
+            woke_any = true;
         }
-        if !any {
+        if !woke_any {
             for node in self.nodes.iter_mut().filter(|n| !n.paused) {
-                node.stirred = false;
+                node.may_wake = false;
             }
         }
-        any
+        woke_any
     }
 
     /// Returns the parked threads worth rechecking in nodes with recent activity: those that watch
     /// a ready file descriptor or none at all. Also records which output pipes are readable.
-    fn whose_wait_may_end(&mut self) -> Vec<ThreadId> {
-        let mut asked = Vec::new();
-        let active = |(index, node): (usize, &Node)| node.active.then_some(index);
+    fn find_wakeup_candidates(&mut self) -> Vec<ThreadId> {
+        let mut poll_fds = Vec::new();
+        let active = |(index, node): (usize, &Node)| node.may_have_events.then_some(index);
         let active: Vec<usize> = self.nodes.iter().enumerate().filter_map(active).collect();
         for &index in &active {
             let node = &self.nodes[index];
             for file in [&node.stdout, &node.stderr] {
-                asked.push((file.as_ref().map_or(-1, AsRawFd::as_raw_fd), libc::POLLIN));
+                poll_fds.push((file.as_ref().map_or(-1, AsRawFd::as_raw_fd), libc::POLLIN));
             }
         }
-        let is_stirred = |p: &&Process| self.nodes[p.node].stirred && !self.nodes[p.node].paused;
+        let may_wake = |p: &&Process| self.nodes[p.node].may_wake && !self.nodes[p.node].paused;
         let may_end = |id: &ThreadId| {
             matches!(
-                self.waits_for(*id),
-                Some(Wait::Io | Wait::Room | Wait::Child | Wait::Attempt)
+                self.wait_reason(*id),
+                Some(
+                    WaitReason::Io
+                        | WaitReason::BufferSpace
+                        | WaitReason::Child
+                        | WaitReason::Retry
+                )
             )
         };
-        let stirred = self.processes.values().filter(is_stirred);
-        let threads = stirred.flat_map(|process| &process.threads).copied();
+        let processes = self.processes.values().filter(may_wake);
+        let threads = processes.flat_map(|process| &process.threads).copied();
         let mut waiting: Vec<ThreadId> = threads.filter(may_end).collect();
         waiting.sort_unstable();
         for id in &waiting {
-            let watched = &self.threads[id].watched;
-            asked.extend(watched.iter().map(|w| (w.descriptor.as_raw_fd(), w.events)));
+            let watched = &self.threads[id].watched_fds;
+            poll_fds.extend(watched.iter().map(|w| (w.descriptor.as_raw_fd(), w.events)));
         }
-        let mut answers = which_have_events(&asked).into_iter();
+        let mut results = poll_all(&poll_fds).into_iter();
         let mut any = |count| {
-            answers
+            results
                 .by_ref()
                 .take(count)
                 .fold(false, |all, one| all | one)
         };
         for index in active {
-            self.nodes[index].written = [any(1), any(1)];
+            self.nodes[index].output_readable = [any(1), any(1)];
         }
         let ready = |id: &ThreadId| {
-            let count = self.threads[id].watched.len();
+            let count = self.threads[id].watched_fds.len();
             count == 0 || any(count)
         };
         waiting.into_iter().filter(ready).collect()
     }
 
-    /// Marks the thread's node as having activity, and catches its process up to the global clock.
-    pub(crate) fn stir(&mut self, id: ThreadId) {
-        let node = self.node_of(id);
-        self.nodes[node].stirred = true;
-        self.nodes[node].active = true;
+    /// Marks the thread's node as active, and advances its process's local time to the global clock
+    /// if it is behind.
+    pub(crate) fn mark_active(&mut self, id: ThreadId) {
+        let node = self.node_index(id);
+        self.nodes[node].may_wake = true;
+        self.nodes[node].may_have_events = true;
         let now_ns = self.now_ns;
-        let process = self.process_of_mut(id);
+        let process = self.thread_process_mut(id);
         process.local_ns = process.local_ns.max(now_ns);
     }
 }

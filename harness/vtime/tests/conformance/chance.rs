@@ -1,14 +1,14 @@
-//! What programs take for chance is decided by seeds.
+//! Tests that seeds determine all randomness that programs can observe.
 
 use std::collections::BTreeSet;
 
-use vtime::{Schedule, Settings};
+use vtime::{SchedulingPolicy, Settings};
 
-use crate::run::{Program, alone, everywhere};
+use crate::run::{Program, run_in_all_modes, run_twice};
 
 #[test]
-fn the_seed_decides_all_chance_and_nothing_else_gets_in() {
-    let Some(seen) = everywhere("chance", &[]) else {
+fn seed_determines_all_randomness() {
+    let Some(output) = run_in_all_modes("chance", &[]) else {
         return;
     };
     let Some(program) = Program::compile("chance") else {
@@ -19,11 +19,11 @@ fn the_seed_decides_all_chance_and_nothing_else_gets_in() {
         visible_cpus: 4,
         ..Settings::default()
     };
-    let other = alone(&other, &program.command(&[]));
-    let (text, other) = (seen.stdout(0), other.stdout(0));
+    let other = run_twice(&other, &program.command(&[]));
+    let (text, other) = (output.stdout(0), other.stdout(0));
     let line = |text: &str, word: &str| {
         let found = text.lines().find(|line| line.starts_with(word));
-        found.expect("told").to_owned()
+        found.expect("the line is in the output").to_owned()
     };
     for source in ["getrandom", "urandom", "AT_RANDOM", "/proc/sys", "child"] {
         assert_ne!(line(&text, source), line(&other, source), "{source}");
@@ -43,12 +43,12 @@ fn the_seed_decides_all_chance_and_nothing_else_gets_in() {
     assert_eq!(line(&text, "self"), "self 10000");
     assert_eq!(line(&text, "socket"), "socket -1 EAFNOSUPPORT");
     let wanted = "tried to open a socket (IPv4)";
-    assert!(seen.remarks.iter().any(|r| r.starts_with(wanted)));
-    assert!(!seen.lowered);
+    assert!(output.diagnostics.iter().any(|r| r.starts_with(wanted)));
+    assert!(!output.is_nondeterministic);
 }
 
 #[test]
-fn threads_that_race_do_so_as_the_schedule_says() {
+fn schedule_determines_thread_interleaving() {
     let Some(program) = Program::compile("race") else {
         return;
     };
@@ -57,16 +57,16 @@ fn threads_that_race_do_so_as_the_schedule_says() {
             schedule,
             ..Settings::default()
         };
-        alone(&settings, &program.command(&[])).stdout(0)
+        run_twice(&settings, &program.command(&[])).stdout(0)
     };
     assert_eq!(
-        order(Schedule::Fair),
+        order(SchedulingPolicy::Fair),
         "0000000011111111222222223333333344444444\n"
     );
     let mut orders = BTreeSet::new();
     for seed in 0..8 {
         let yield_one_in = 4;
-        let text = order(Schedule::Explore { seed, yield_one_in });
+        let text = order(SchedulingPolicy::Explore { seed, yield_one_in });
         let count = |digit: char| text.chars().filter(|c| *c == digit).count();
         assert_eq!(['0', '1', '2', '3', '4'].map(count), [8; 5], "{text}");
         orders.insert(text);

@@ -1,28 +1,28 @@
-//! Births, programs and deaths.
+//! Tests for fork, exec and exit.
 
-use vtime::Exit;
+use vtime::ExitStatus;
 
-use crate::run::{everywhere, observes};
+use crate::run::{assert_conforms, run_in_all_modes};
 
 #[test]
-fn the_ends_of_children_are_told() {
-    observes("children");
+fn parent_observes_child_exits() {
+    assert_conforms("children");
 }
 
 #[test]
-fn a_thread_that_executes_a_program_takes_over_its_process() {
-    let Some(seen) = everywhere("execs", &[]) else {
+fn exec_from_thread_takes_over_process() {
+    let Some(output) = run_in_all_modes("execs", &[]) else {
         return;
     };
-    assert_eq!(seen.stdout(0), "same pid 1, tid 1\n");
-    assert_eq!(seen.end(0), Some((17, Exit::Code(9))));
+    assert_eq!(output.stdout(0), "same pid 1, tid 1\n");
+    assert_eq!(output.exit(0), Some((17, ExitStatus::Code(9))));
 }
 
 #[test]
-fn a_crash_is_told() {
-    let Some(seen) = everywhere("crash", &[]) else {
+fn crash_is_reported() {
+    let Some(output) = run_in_all_modes("crash", &[]) else {
         return;
     };
-    assert_eq!(seen.stdout(0), "now\n");
-    assert_eq!(seen.end(0), Some((10, Exit::Signal(11))));
+    assert_eq!(output.stdout(0), "now\n");
+    assert_eq!(output.exit(0), Some((10, ExitStatus::Signal(11))));
 }

@@ -1,16 +1,16 @@
-//! Files: what is told of them.
+//! Tests for file metadata and shared memory names.
 
 use std::path::Path;
 
-use crate::run::observes;
+use crate::run::assert_conforms;
 
 #[test]
-fn files_have_the_times_of_the_world() {
-    observes("files");
+fn file_timestamps_use_virtual_time() {
+    assert_conforms("files");
 }
 
 #[test]
-fn names_of_shared_memory_stay_with_the_node() {
-    observes("names");
+fn shared_memory_names_are_private_to_node() {
+    assert_conforms("names");
     assert!(!Path::new("/dev/shm/splitbrain-names").exists());
 }

@@ -1,8 +1,10 @@
-//! Programs in a world observe what they would observe on a machine, and in virtual time exactly.
+//! Conformance tests: programs behave under virtual time as they do on real Linux, with exact
+//! timing.
 //!
-//! Each program of `programs/` is run in every kind of world, twice: all runs of one world give the
-//! same bytes at the same times. What they write is in `NAME.txt` beside them; on a machine they
-//! write the same, as far as it keeps its times.
+//! Most C programs in `programs/` run twice under each of several world configurations. Both runs
+//! must produce the same bytes at the same times. A program's expected output is in `NAME.txt` next
+//! to its source. It writes the same output on a real machine, provided that the machine's timing
+//! is accurate enough.
 
 mod chance;
 mod families;

@@ -1,20 +1,24 @@
-//! What virtual time does not model is told by name, and no program hangs a world.
+//! Tests that behavior that virtual time does not model is reported by name, and that no program
+//! can hang a world.
 
-use vtime::{Exit, Settings};
+use vtime::{ExitStatus, Settings};
 
-use crate::run::{MS, Program, Seen, alone, command, run_until, seen, world};
+use crate::run::{
+    NS_PER_MS, Program, RunOutput, collect_output, command, run_twice, run_until, start_world,
+};
 use crate::skip;
 
-/// What is seen of a program with these arguments.
-fn waits_outside(what: &str) -> Option<Seen> {
+/// Runs one scenario of `outside.c` twice, for up to 60 virtual seconds, and asserts that the runs
+/// are identical.
+fn run_scenario(scenario: &str) -> Option<RunOutput> {
     let program = Program::compile("outside")?;
     let once = || {
-        program.forget("lock");
-        program.forget("pipe");
-        let mut world = world(&Settings::default(), &[program.command(&[what])]);
+        program.remove_file("lock");
+        program.remove_file("pipe");
+        let mut world = start_world(&Settings::default(), &[program.command(&[scenario])]);
         let mut events = Vec::new();
-        run_until(&mut world, &mut events, 60_000 * MS);
-        seen(&world, events)
+        run_until(&mut world, &mut events, 60_000 * NS_PER_MS);
+        collect_output(&world, events)
     };
     let (first, second) = (once(), once());
     assert_eq!(first, second, "two runs differ");
@@ -22,86 +26,96 @@ fn waits_outside(what: &str) -> Option<Seen> {
 }
 
 #[test]
-fn a_lock_that_another_process_holds_is_waited_for() {
-    let Some(seen) = waits_outside("lock") else {
+fn waits_for_lock_held_by_another_process() {
+    let Some(output) = run_scenario("lock") else {
         return;
     };
-    assert_eq!(seen.stdout(0), "locked after a while\n");
-    assert_eq!(seen.remarks, [""; 0]);
+    assert_eq!(output.stdout(0), "locked after a while\n");
+    assert_eq!(output.diagnostics, [""; 0]);
 }
 
 #[test]
-fn a_writer_who_never_comes_does_not_hang_the_world() {
-    let Some(seen) = waits_outside("named pipe") else {
+fn fifo_without_writer_does_not_hang() {
+    let Some(output) = run_scenario("named pipe") else {
         return;
     };
-    assert_eq!(seen.stdout(0), "");
-    assert_eq!(seen.end(0), None);
-    assert_eq!(seen.remarks, [""; 0]);
+    assert_eq!(output.stdout(0), "");
+    assert_eq!(output.exit(0), None);
+    assert_eq!(output.diagnostics, [""; 0]);
 }
 
 #[test]
-fn a_call_that_waits_for_real_is_named_and_tried_again() {
-    let Some(seen) = waits_outside("splice") else {
+fn unmodeled_blocking_call_is_reported() {
+    let Some(output) = run_scenario("splice") else {
         return;
     };
-    assert_eq!(seen.stdout(0), "");
-    assert!(seen.lowered);
+    assert_eq!(output.stdout(0), "");
+    assert!(output.is_nondeterministic);
     assert_eq!(
-        seen.remarks,
+        output.diagnostics,
         ["blocked in splice(pipe), which virtual time does not simulate"]
     );
 }
 
 #[test]
-fn a_program_that_computes_for_ever_does_not_stop_the_others() {
-    let Some(seen) = waits_outside("compute") else {
+fn spinning_thread_is_preempted() {
+    let Some(output) = run_scenario("compute") else {
         return;
     };
-    assert_eq!(seen.stdout(0), "the other thread had its turn\n");
-    assert_eq!(seen.end(0).map(|end| end.1), Some(Exit::Code(0)));
-    let [remark] = &seen.remarks[..] else {
-        panic!("{:?}", seen.remarks);
+    assert_eq!(output.stdout(0), "the other thread had its turn\n");
+    assert_eq!(output.exit(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+    let [remark] = &output.diagnostics[..] else {
+        panic!("{:?}", output.diagnostics);
     };
     assert!(remark.starts_with("ran for a long time"), "{remark}");
 }
 
 #[test]
-fn locks_with_priorities_are_told_and_not_there() {
-    let Some(seen) = waits_outside("priority") else {
+fn pi_futex_fails_and_is_reported() {
+    let Some(output) = run_scenario("priority") else {
         return;
     };
-    assert_eq!(seen.stdout(0), "ENOSYS\n");
+    assert_eq!(output.stdout(0), "ENOSYS\n");
     assert_eq!(
-        seen.remarks,
+        output.diagnostics,
         ["used futex operation 6, which virtual time does not support"]
     );
 }
 
 #[test]
-fn a_file_elsewhere_is_told_unless_it_is_removed_again() {
+fn external_file_is_reported_unless_removed() {
     let Some(program) = Program::compile("outside") else {
         return;
     };
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().join("file");
-    let path = path.to_str().expect("a plain path");
-    for (what, remarks) in [("removed", 0), ("kept", 1)] {
-        let mut world = world(&Settings::default(), &[program.command(&[what, path])]);
+    let path = path.to_str().expect("the path is UTF-8");
+    for (scenario, expected_count) in [("removed", 0), ("kept", 1)] {
+        let mut world = start_world(&Settings::default(), &[program.command(&[scenario, path])]);
         let mut events = Vec::new();
-        run_until(&mut world, &mut events, 60_000 * MS);
+        run_until(&mut world, &mut events, 60_000 * NS_PER_MS);
         world.kill(0);
-        let seen = seen(&world, events);
-        assert_eq!(seen.end(0).map(|end| end.1), Some(Exit::Code(0)));
-        assert_eq!(seen.remarks.len(), remarks, "{:?}", seen.remarks);
-        assert!(seen.remarks.iter().all(|remark| remark.contains(path)));
+        let output = collect_output(&world, events);
+        assert_eq!(output.exit(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+        assert_eq!(
+            output.diagnostics.len(),
+            expected_count,
+            "{:?}",
+            output.diagnostics
+        );
+        assert!(
+            output
+                .diagnostics
+                .iter()
+                .all(|remark| remark.contains(path))
+        );
     }
 }
 
 #[test]
-fn a_wrapper_is_as_good_as_the_program() {
+fn shell_wrappers_run_deterministically() {
     if let Err(error) = vtime::probe() {
-        return skip::note(&error.to_string());
+        return skip::report(&error.to_string());
     }
     for (script, code, ms) in [
         ("exec sleep 1", 0, 1000),
@@ -115,15 +129,15 @@ fn a_wrapper_is_as_good_as_the_program() {
             1200,
         ),
     ] {
-        let seen = alone(&Settings::default(), &command("/bin/sh", &["-c", script]));
+        let output = run_twice(&Settings::default(), &command("/bin/sh", &["-c", script]));
         let exit = if code < 0 {
-            Exit::Signal(-code)
+            ExitStatus::Signal(-code)
         } else {
-            Exit::Code(code)
+            ExitStatus::Code(code)
         };
-        assert_eq!(seen.end(0), Some((ms, exit)), "{script}");
+        assert_eq!(output.exit(0), Some((ms, exit)), "{script}");
         assert_eq!(
-            (seen.stdout(0).as_str(), seen.lowered),
+            (output.stdout(0).as_str(), output.is_nondeterministic),
             ("", false),
             "{script}"
         );

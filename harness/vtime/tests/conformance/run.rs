@@ -1,4 +1,4 @@
-//! Runs a program of `programs/` in a world.
+//! Helpers that compile the programs in `programs/` and run them in a world.
 
 use std::env::consts::ARCH;
 use std::ffi::CString;
@@ -6,33 +6,35 @@ use std::path::{Path, PathBuf};
 use std::process;
 
 use tempfile::TempDir;
-use vtime::{Command, Event, Exit, Progress, Schedule, Settings, What, World};
+use vtime::{Command, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings, World};
 
 use crate::skip;
 
-/// No program here lasts longer: two hours.
-pub(crate) const END_NS: u64 = 7_200_000_000_000;
+/// Virtual time limit for a test program: two hours.
+pub(crate) const MAX_DURATION_NS: u64 = 7_200_000_000_000;
 
-/// So often may a world say that it is not finished before it hangs: half a minute of work.
-const PATIENCE: u32 = 600;
+/// Number of `Progress::Unfinished` results after which a world is considered hung. This is about
+/// 30 seconds of real time.
+const MAX_UNFINISHED_RUNS: u32 = 600;
 
-/// A millisecond.
-pub(crate) const MS: u64 = 1_000_000;
+/// Nanoseconds per millisecond.
+pub(crate) const NS_PER_MS: u64 = 1_000_000;
 
-/// A compiled program, in a directory of its own.
+/// A compiled test program in its own temporary directory.
 pub(crate) struct Program {
     directory: TempDir,
 }
 
 impl Program {
-    /// `None` when this machine has no C compiler, or no virtual time; then that is told.
+    /// Compiles `programs/NAME.c`. Marks the test as skipped and returns `None` if the host has no
+    /// C compiler or does not support virtual time.
     pub(crate) fn compile(name: &str) -> Option<Self> {
         if let Err(error) = vtime::probe() {
-            skip::note(&error.to_string());
+            skip::report(&error.to_string());
             return None;
         }
         let directory = tempfile::tempdir().expect("a directory");
-        let done = process::Command::new("cc")
+        let result = process::Command::new("cc")
             .args(["-O1", "-w", "-pthread", "-I"])
             .arg(
                 Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -41,31 +43,31 @@ impl Program {
             )
             .arg("-o")
             .arg(directory.path().join("program"))
-            .arg(programs().join(format!("{name}.c")))
+            .arg(programs_dir().join(format!("{name}.c")))
             .arg("-lrt")
             .output();
-        match done {
-            Ok(done) => {
-                let said = String::from_utf8_lossy(&done.stderr);
-                assert!(done.status.success(), "{said}");
+        match result {
+            Ok(output) => {
+                let stderr = String::from_utf8_lossy(&output.stderr);
+                assert!(output.status.success(), "{stderr}");
                 Some(Self { directory })
             }
             Err(error) => {
-                skip::note(&format!("cc: {error}"));
+                skip::report(&format!("cc: {error}"));
                 None
             }
         }
     }
 
-    /// Removes a file of its directory, if it is there.
-    pub(crate) fn forget(&self, file: &str) {
+    /// Removes a file from the program's directory, if it exists.
+    pub(crate) fn remove_file(&self, file: &str) {
         let path = self.directory.path().join(file);
         if path.exists() {
-            std::fs::remove_file(path).expect("removed");
+            std::fs::remove_file(path).expect("the file can be removed");
         }
     }
 
-    /// How to start it with these arguments.
+    /// Returns a command that runs the program in its directory with `args`.
     pub(crate) fn command(&self, args: &[&str]) -> Command {
         let path = self.directory.path().join("program");
         let mut command = command(&path.to_string_lossy(), args);
@@ -74,9 +76,9 @@ impl Program {
     }
 }
 
-/// How to start any program.
+/// Returns a command that runs the executable at `path` with `args`.
 pub(crate) fn command(path: &str, args: &[&str]) -> Command {
-    let text = |text: &str| CString::new(text).expect("a text without zeros");
+    let text = |text: &str| CString::new(text).expect("the string has no NUL bytes");
     Command {
         program: text(path),
         args: [path].iter().chain(args).map(|arg| text(arg)).collect(),
@@ -87,134 +89,154 @@ pub(crate) fn command(path: &str, args: &[&str]) -> Command {
     }
 }
 
-fn programs() -> PathBuf {
+fn programs_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/conformance/programs")
 }
 
-/// What a program is known to write.
-pub(crate) fn expected(name: &str) -> String {
-    std::fs::read_to_string(programs().join(format!("{name}.txt"))).expect("what it writes")
+/// Returns the expected output of a program, from `programs/NAME.txt`.
+pub(crate) fn expected_stdout(name: &str) -> String {
+    std::fs::read_to_string(programs_dir().join(format!("{name}.txt")))
+        .expect("the expected output exists")
 }
 
-/// What happened, in order.
+/// The events and diagnostics of one run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct RunOutput {
     pub(crate) events: Vec<Event>,
-    /// What was noticed about nodes; what the machine forbids is not the program's.
-    pub(crate) remarks: Vec<String>,
-    /// Whether any of that lowers the level.
-    pub(crate) lowered: bool,
+    /// Messages of the diagnostics about nodes. Diagnostics about limitations of the host are
+    /// excluded.
+    pub(crate) diagnostics: Vec<String>,
+    /// Whether any of those diagnostics is a source of nondeterminism.
+    pub(crate) is_nondeterministic: bool,
 }
 
-impl Seen {
-    /// What a node wrote to stdout.
+impl RunOutput {
+    /// Returns everything that a node wrote to stdout.
     pub(crate) fn stdout(&self, node: usize) -> String {
         let written = self.events.iter().filter(|event| event.node == node);
-        let text = written.filter_map(|event| match &event.what {
-            What::Stdout(bytes) => Some(String::from_utf8_lossy(bytes)),
+        let text = written.filter_map(|event| match &event.kind {
+            EventKind::Stdout(bytes) => Some(String::from_utf8_lossy(bytes)),
             _ => None,
         });
         text.collect()
     }
 
-    /// In which millisecond and how a node's first process ended. Libraries look at clocks when
-    /// they begin, some more often than others: that takes them microseconds.
-    pub(crate) fn end(&self, node: usize) -> Option<(u64, Exit)> {
-        let mut ends = self.events.iter().filter_map(|event| match event.what {
-            What::Exited(exit) if event.node == node => Some((event.time_ns / MS, exit)),
+    /// Returns the exit time in milliseconds and the exit status of a node's main process. The time
+    /// is rounded down, because C libraries differ by a few microseconds in the clock reads that
+    /// they make at startup.
+    pub(crate) fn exit(&self, node: usize) -> Option<(u64, ExitStatus)> {
+        let mut exits = self.events.iter().filter_map(|event| match event.kind {
+            EventKind::Exited(exit) if event.node == node => {
+                Some((event.time_ns / NS_PER_MS, exit))
+            }
             _ => None,
         });
-        ends.next()
+        exits.next()
     }
 }
 
-/// A world in which each of these runs as a node of its own.
-pub(crate) fn world(settings: &Settings, nodes: &[Command]) -> World {
+/// Creates a world and starts one node for each command.
+pub(crate) fn start_world(settings: &Settings, nodes: &[Command]) -> World {
     let mut world = World::new(settings.clone(), nodes.len()).expect("virtual time");
     for (node, command) in nodes.iter().enumerate() {
-        world.start(node, command).expect("it starts");
+        world.start(node, command).expect("the node starts");
     }
     world
 }
 
-/// Runs until nothing happens any more, or until then.
+/// Runs the world until it is quiescent and no timer is due by `end_ns`. Then advances the clock to
+/// `end_ns` if that is below `MAX_DURATION_NS`.
 pub(crate) fn run_until(world: &mut World, events: &mut Vec<Event>, end_ns: u64) {
     let mut unfinished = 0;
     loop {
         while world.run(events) == Progress::Unfinished {
             unfinished += 1;
-            assert!(unfinished < PATIENCE, "it hangs: {:?}", events.last());
+            assert!(
+                unfinished < MAX_UNFINISHED_RUNS,
+                "the world hangs: {:?}",
+                events.last()
+            );
         }
         match world.next_deadline_ns().filter(|at_ns| *at_ns <= end_ns) {
             Some(at_ns) => world.advance_to(at_ns),
             None => break,
         }
     }
-    if end_ns < END_NS {
+    if end_ns < MAX_DURATION_NS {
         world.advance_to(end_ns);
     }
 }
 
-/// What was seen of a world.
-pub(crate) fn seen(world: &World, events: Vec<Event>) -> Seen {
-    let remarks = || world.ledger().remarks().filter(|r| r.node.is_some());
-    Seen {
+/// Combines `events` with the world's diagnostics about nodes.
+pub(crate) fn collect_output(world: &World, events: Vec<Event>) -> RunOutput {
+    let diagnostics = || world.diagnostics().iter().filter(|r| r.node.is_some());
+    RunOutput {
         events,
-        remarks: remarks().map(|remark| remark.what).collect(),
-        lowered: remarks().any(|remark| remark.lowers),
+        diagnostics: diagnostics().map(|diagnostic| diagnostic.message).collect(),
+        is_nondeterministic: diagnostics().any(|diagnostic| diagnostic.is_nondeterministic),
     }
 }
 
-/// What a program does when it is left alone; the same in two runs.
-pub(crate) fn alone(settings: &Settings, command: &Command) -> Seen {
+/// Runs a command to completion twice as the only node, and asserts that the runs are identical.
+pub(crate) fn run_twice(settings: &Settings, command: &Command) -> RunOutput {
     let once = || {
-        let mut world = world(settings, std::slice::from_ref(command));
+        let mut world = start_world(settings, std::slice::from_ref(command));
         let mut events = Vec::new();
-        run_until(&mut world, &mut events, END_NS);
-        seen(&world, events)
+        run_until(&mut world, &mut events, MAX_DURATION_NS);
+        collect_output(&world, events)
     };
     let (first, second) = (once(), once());
     assert_eq!(first, second, "two runs differ");
     first
 }
 
-/// The program's output, the same in every kind of world and each time: threads in order, threads
-/// in orders by chance, descriptors looked at from inside. `None` when it cannot be had here.
-pub(crate) fn everywhere(name: &str, args: &[&str]) -> Option<Seen> {
+/// Runs a program with the fair schedule, with injected polls and with two random schedules, and
+/// asserts that the results agree. Returns the output under the default settings, or `None` if the
+/// test is skipped.
+pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
     let program = Program::compile(name)?;
     let command = program.command(args);
-    let seen = alone(&Settings::default(), &command);
-    let inside = Settings {
-        looks_from_inside: true,
+    let output = run_twice(&Settings::default(), &command);
+    let injected = Settings {
+        force_injected_polls: true,
         ..Settings::default()
     };
-    assert_eq!(alone(&inside, &command), seen, "seen from inside");
+    assert_eq!(
+        run_twice(&injected, &command),
+        output,
+        "with injected polls"
+    );
     for seed in 1..=2 {
-        let schedule = Schedule::Explore {
+        let schedule = SchedulingPolicy::Explore {
             seed,
             yield_one_in: 4,
         };
-        let explored = alone(
+        let explored = run_twice(
             &Settings {
                 schedule,
                 ..Settings::default()
             },
             &command,
         );
-        assert_eq!(explored.stdout(0), seen.stdout(0), "schedule {seed}");
-        let end = |seen: &Seen| seen.end(0).map(|(_, exit)| exit);
-        assert_eq!(end(&explored), end(&seen), "schedule {seed}");
-        assert_eq!(explored.remarks, seen.remarks, "schedule {seed}");
+        assert_eq!(explored.stdout(0), output.stdout(0), "schedule {seed}");
+        let exit_status = |output: &RunOutput| output.exit(0).map(|(_, exit)| exit);
+        assert_eq!(
+            exit_status(&explored),
+            exit_status(&output),
+            "schedule {seed}"
+        );
+        assert_eq!(explored.diagnostics, output.diagnostics, "schedule {seed}");
     }
-    Some(seen)
+    Some(output)
 }
 
-/// The program writes what is expected everywhere, ends well, and nothing lowers the level.
-pub(crate) fn observes(name: &str) {
-    let Some(seen) = everywhere(name, &[]) else {
+/// Asserts that a program writes its expected output in all modes, exits with code 0 and causes no
+/// nondeterminism.
+pub(crate) fn assert_conforms(name: &str) {
+    let Some(output) = run_in_all_modes(name, &[]) else {
         return;
     };
-    assert_eq!(seen.stdout(0), expected(name), "{seen:?}");
-    assert_eq!(seen.end(0).map(|end| end.1), Some(Exit::Code(0)));
-    assert!(!seen.lowered, "{:?}", seen.remarks);
+    assert_eq!(output.stdout(0), expected_stdout(name), "{output:?}");
+    assert_eq!(output.exit(0).map(|end| end.1), Some(ExitStatus::Code(0)));
+    assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);
 }

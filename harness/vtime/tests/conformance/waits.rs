@@ -1,92 +1,94 @@
-//! Waiting: for time, threads, timers, descriptors and signals.
+//! Tests for blocking on sleeps, threads, timers, file descriptors and signals.
 
-use vtime::{Settings, What};
+use vtime::{EventKind, Settings};
 
-use crate::run::{END_NS, Program, alone, expected, observes, run_until, world};
+use crate::run::{
+    MAX_DURATION_NS, Program, assert_conforms, expected_stdout, run_twice, run_until, start_world,
+};
 
 #[test]
-fn clocks_agree_and_never_go_back() {
-    observes("clocks");
+fn clocks_are_consistent_and_monotonic() {
+    assert_conforms("clocks");
 }
 
 #[test]
-fn who_never_waits_sees_time_pass() {
-    observes("looks");
+fn busy_polling_advances_time() {
+    assert_conforms("looks");
 }
 
 #[test]
-fn every_way_to_wait_lasts_as_long_as_was_asked() {
-    observes("sleeps");
+fn timed_waits_last_the_requested_duration() {
+    assert_conforms("sleeps");
 }
 
 #[test]
-fn frequent_calls_are_answered_where_they_are_made() {
-    observes("places");
+fn patched_call_sites_are_transparent() {
+    assert_conforms("places");
 }
 
 #[test]
-fn who_writes_letter_by_letter_is_hardly_ever_stopped() {
+fn bytewise_writes_cause_few_traps() {
     let Some(program) = Program::compile("letters") else {
         return;
     };
-    let mut world = world(&Settings::default(), &[program.command(&[])]);
+    let mut world = start_world(&Settings::default(), &[program.command(&[])]);
     let mut events = Vec::new();
-    run_until(&mut world, &mut events, END_NS);
-    let letters = events.iter().filter_map(|event| match &event.what {
-        What::Stderr(bytes) => Some(bytes.len()),
+    run_until(&mut world, &mut events, MAX_DURATION_NS);
+    let letters = events.iter().filter_map(|event| match &event.kind {
+        EventKind::Stderr(bytes) => Some(bytes.len()),
         _ => None,
     });
     assert_eq!(letters.sum::<usize>(), 10_000);
-    let stops = world.figures().traps;
+    let stops = world.stats().traps;
     assert!(stops < 200, "{stops} stops");
 }
 
 #[test]
-fn threads_wait_for_each_other() {
-    observes("threads");
+fn threads_synchronize() {
+    assert_conforms("threads");
 }
 
 #[test]
-fn timers_report_by_descriptors_signals_and_threads() {
-    observes("timers");
+fn timers_notify_through_fds_signals_and_threads() {
+    assert_conforms("timers");
 }
 
 #[test]
-fn signals_end_waits() {
-    observes("signals");
+fn signals_interrupt_waits() {
+    assert_conforms("signals");
 }
 
 #[test]
-fn who_writes_more_than_fits_waits() {
-    observes("pipes");
+fn large_write_blocks_on_full_pipe() {
+    assert_conforms("pipes");
 }
 
 #[test]
-fn short_writes_that_fill_a_pipe_wait_too() {
+fn small_writes_block_on_full_pipe() {
     let Some(program) = Program::compile("rooms") else {
         return;
     };
-    let seen = alone(&Settings::default(), &program.command(&[]));
-    assert_eq!(seen.stdout(0), expected("rooms"));
-    assert!(!seen.lowered, "{:?}", seen.remarks);
+    let output = run_twice(&Settings::default(), &program.command(&[]));
+    assert_eq!(output.stdout(0), expected_stdout("rooms"));
+    assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);
 }
 
 #[test]
-fn who_gets_a_signal_sees_who_sent_it() {
-    observes("senders");
+fn siginfo_identifies_sender() {
+    assert_conforms("senders");
 }
 
 #[test]
-fn timers_count_what_nobody_saw() {
-    observes("overruns");
+fn timers_count_overruns() {
+    assert_conforms("overruns");
 }
 
 #[test]
-fn less_known_promises_are_kept() {
-    observes("forgotten");
+fn posix_edge_cases_conform() {
+    assert_conforms("forgotten");
 }
 
 #[test]
-fn what_others_hold_or_send_is_waited_for() {
-    observes("attempts");
+fn blocks_on_locks_semaphores_and_queues() {
+    assert_conforms("attempts");
 }

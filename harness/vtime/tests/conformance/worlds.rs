@@ -1,112 +1,130 @@
-//! What a caller does to nodes: kill, start again, pause, resume, skew.
+//! Tests for the operations on nodes: kill, restart, pause, resume and clock skew.
 
-use vtime::{Event, Settings, Skew, World};
+use vtime::{ClockSkew, Event, Settings, World};
 
-use crate::run::{MS, Program, Seen, run_until, seen, world};
+use crate::run::{NS_PER_MS, Program, RunOutput, collect_output, run_until, start_world};
 
-/// Two nodes that tell the time every 100 ms, and what becomes of that; the same twice.
-fn both(acts: impl Fn(&mut World, &mut Vec<Event>, &[Program; 2])) -> Option<Seen> {
+/// Runs `scenario` on two nodes that print their clocks every 100 ms. Runs it twice and asserts
+/// that the results are identical.
+fn run_two_nodes(
+    scenario: impl Fn(&mut World, &mut Vec<Event>, &[Program; 2]),
+) -> Option<RunOutput> {
     let programs = [Program::compile("ticks")?, Program::compile("ticks")?];
     let once = || {
         for program in &programs {
-            program.forget("starts");
+            program.remove_file("starts");
         }
         let commands = [programs[0].command(&[]), programs[1].command(&[])];
-        let mut world = world(&Settings::default(), &commands);
+        let mut world = start_world(&Settings::default(), &commands);
         let mut events = Vec::new();
-        acts(&mut world, &mut events, &programs);
-        seen(&world, events)
+        scenario(&mut world, &mut events, &programs);
+        collect_output(&world, events)
     };
     let (first, second) = (once(), once());
     assert_eq!(first, second, "two runs differ");
-    assert!(!first.lowered, "{:?}", first.remarks);
+    assert!(!first.is_nondeterministic, "{:?}", first.diagnostics);
     Some(first)
 }
 
-/// What a node told: the times by its clocks, and in which milliseconds of the world.
-fn times(seen: &Seen, node: usize) -> Vec<(String, u64)> {
-    let mut found = Vec::new();
-    for event in seen.events.iter().filter(|event| event.node == node) {
-        if let vtime::What::Stdout(bytes) = &event.what {
+/// Returns each line of clock readings that a node printed, with the virtual time of the output in
+/// milliseconds.
+fn clock_readings(output: &RunOutput, node: usize) -> Vec<(String, u64)> {
+    let mut readings = Vec::new();
+    for event in output.events.iter().filter(|event| event.node == node) {
+        if let vtime::EventKind::Stdout(bytes) = &event.kind {
             for line in String::from_utf8_lossy(bytes).lines() {
                 if line.starts_with(|c: char| c.is_ascii_digit() || c == '-') {
-                    found.push((line.to_owned(), event.time_ns / MS));
+                    readings.push((line.to_owned(), event.time_ns / NS_PER_MS));
                 }
             }
         }
     }
-    found
+    readings
 }
 
-fn told(times: &[(&str, u64)]) -> Vec<(String, u64)> {
+fn owned_readings(times: &[(&str, u64)]) -> Vec<(String, u64)> {
     let owned = times.iter().map(|(text, at)| ((*text).to_owned(), *at));
     owned.collect()
 }
 
 #[test]
-fn a_killed_node_begins_anew_in_its_directory() {
-    let Some(seen) = both(|world, events, programs| {
-        run_until(world, events, 150 * MS);
+fn killed_node_restarts_in_same_directory() {
+    let Some(output) = run_two_nodes(|world, events, programs| {
+        run_until(world, events, 150 * NS_PER_MS);
         world.kill(0);
-        run_until(world, events, 350 * MS);
-        world.start(0, &programs[0].command(&[])).expect("a start");
-        run_until(world, events, 510 * MS);
+        run_until(world, events, 350 * NS_PER_MS);
+        world
+            .start(0, &programs[0].command(&[]))
+            .expect("the node restarts");
+        run_until(world, events, 510 * NS_PER_MS);
     }) else {
         return;
     };
-    assert_eq!(times(&seen, 0), told(&[("100 100", 100), ("450 450", 450)]));
-    assert_eq!(times(&seen, 1).len(), 5, "the other goes on");
-    let text = seen.stdout(0);
+    assert_eq!(
+        clock_readings(&output, 0),
+        owned_readings(&[("100 100", 100), ("450 450", 450)])
+    );
+    assert_eq!(
+        clock_readings(&output, 1).len(),
+        5,
+        "the other node keeps running"
+    );
+    let text = output.stdout(0);
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(
         (lines[0], lines[3]),
         ("pid 10000, start 1", "pid 10001, start 2")
     );
-    assert_ne!(lines[1], lines[4], "another start, another chance");
-    assert_eq!(seen.end(0), None, "who kills it knows");
+    assert_ne!(lines[1], lines[4], "a restart gets different random bytes");
+    assert_eq!(output.exit(0), None, "a kill emits no exit event");
 }
 
 #[test]
-fn a_paused_node_stands_still_while_its_timers_run_on() {
-    let Some(seen) = both(|world, events, _| {
-        run_until(world, events, 150 * MS);
+fn timers_keep_running_while_node_is_paused() {
+    let Some(output) = run_two_nodes(|world, events, _| {
+        run_until(world, events, 150 * NS_PER_MS);
         world.pause(0);
-        run_until(world, events, 430 * MS);
+        run_until(world, events, 430 * NS_PER_MS);
         world.resume(0);
-        run_until(world, events, 610 * MS);
+        run_until(world, events, 610 * NS_PER_MS);
     }) else {
         return;
     };
     let expected = [("100 100", 100), ("430 430", 430), ("530 530", 530)];
-    assert_eq!(times(&seen, 0), told(&expected));
-    assert_eq!(times(&seen, 1).len(), 6, "the other goes on");
+    assert_eq!(clock_readings(&output, 0), owned_readings(&expected));
+    assert_eq!(
+        clock_readings(&output, 1).len(),
+        6,
+        "the other node keeps running"
+    );
 }
 
 #[test]
-fn clocks_jump_and_drift_in_one_node_only() {
-    let Some(seen) = both(|world, events, _| {
-        run_until(world, events, 150 * MS);
-        let skew = |offset_ns, drift_ppm| Skew {
+fn clock_skew_affects_only_one_node() {
+    let Some(output) = run_two_nodes(|world, events, _| {
+        run_until(world, events, 150 * NS_PER_MS);
+        let skew = |offset_ns, drift_ppm| ClockSkew {
             offset_ns,
             drift_ppm,
         };
-        world.skew(0, skew(-5_000 * MS as i64, 0), 150 * MS);
-        run_until(world, events, 250 * MS);
-        // Its clocks gain a quarter: what lasts 100 ms by them is over after 80.
-        world.skew(0, skew(0, 250_000), 250 * MS);
-        run_until(world, events, 510 * MS);
+        world.set_clock_skew(0, skew(-5_000 * NS_PER_MS as i64, 0), 150 * NS_PER_MS);
+        run_until(world, events, 250 * NS_PER_MS);
+        // The node's clocks run 25% fast, so a 100 ms sleep ends after 80 ms.
+        world.set_clock_skew(0, skew(0, 250_000), 250 * NS_PER_MS);
+        run_until(world, events, 510 * NS_PER_MS);
     }) else {
         return;
     };
     let expected = [
         ("100 100", 100),
         ("200 -4800", 200),
-        // The sleep that had begun before lasts as long as it was to; 50 ms of it drift.
+        // A sleep that is already in progress keeps its deadline. The drift applies to its last 50
+        // ms.
         ("312 312", 300),
         ("412 412", 380),
         ("512 512", 460),
     ];
-    assert_eq!(times(&seen, 0), told(&expected));
-    let undisturbed = [100, 200, 300, 400, 500].map(|ms| (format!("{ms} {ms}"), ms));
-    assert_eq!(times(&seen, 1), undisturbed);
+    assert_eq!(clock_readings(&output, 0), owned_readings(&expected));
+    let unskewed = [100, 200, 300, 400, 500].map(|ms| (format!("{ms} {ms}"), ms));
+    assert_eq!(clock_readings(&output, 1), unskewed);
 }

@@ -1,23 +1,23 @@
-//! Paths and responses, for clients and peers.
+//! URL paths and responses of the client API and the peer API.
 
 use axum::body::Body;
 use axum::http::{Response, StatusCode, header};
 use serde_json::json;
 
-use crate::quorum::{Answer, Reply};
+use crate::quorum::{PeerResponse, Reply};
 
-/// The path of a key, for clients.
-pub(super) fn public(key: &str) -> String {
-    format!("/kv/{}", encoded(key))
+/// Returns the URL path at which clients access a key.
+pub(super) fn public_path(key: &str) -> String {
+    format!("/kv/{}", percent_encode(key))
 }
 
-/// The path of a key, for peers.
-pub(super) fn internal(key: &str) -> String {
-    format!("/internal/{}", encoded(key))
+/// Returns the URL path at which peers access a key.
+pub(super) fn internal_path(key: &str) -> String {
+    format!("/internal/{}", percent_encode(key))
 }
 
-/// A key as a segment of a path.
-fn encoded(key: &str) -> String {
+/// Percent-encodes a key as one path segment.
+fn percent_encode(key: &str) -> String {
     let byte = |byte: &u8| match byte {
         b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
             char::from(*byte).to_string()
@@ -27,35 +27,42 @@ fn encoded(key: &str) -> String {
     key.as_bytes().iter().map(byte).collect()
 }
 
-/// The response to a client.
-pub(super) fn reply(reply: &Reply) -> Response<Body> {
+/// Converts a reply for a client to an HTTP response.
+pub(super) fn client_response(reply: &Reply) -> Response<Body> {
     let (status, body) = match reply {
         Reply::Stored(version) => (StatusCode::OK, json!({ "version": version })),
         Reply::Found(entry) => (StatusCode::OK, json!(entry)),
-        Reply::Absent => return error(StatusCode::NOT_FOUND, "nobody wrote this key"),
-        Reply::NoQuorum { answers, needed } => {
+        Reply::NotFound => return error_response(StatusCode::NOT_FOUND, "nobody wrote this key"),
+        Reply::NoQuorum {
+            responses: answers,
+            needed,
+        } => {
             let text = format!("no quorum: {answers} of {needed} replicas answered");
-            return error(StatusCode::SERVICE_UNAVAILABLE, &text);
+            return error_response(StatusCode::SERVICE_UNAVAILABLE, &text);
         }
     };
-    response(status, body.to_string())
+    json_response(status, body.to_string())
 }
 
-/// The response to a peer.
-pub(super) fn answer(answer: &Answer) -> Response<Body> {
+/// Converts a response for a peer to an HTTP response.
+pub(super) fn peer_response(answer: &PeerResponse) -> Response<Body> {
     match answer {
-        Answer::Has(Some(entry)) => response(StatusCode::OK, json!(entry).to_string()),
-        Answer::Has(None) => error(StatusCode::NOT_FOUND, "this replica does not have this key"),
-        Answer::Stored => response(StatusCode::OK, json!({"stored": true}).to_string()),
+        PeerResponse::Current(Some(entry)) => {
+            json_response(StatusCode::OK, json!(entry).to_string())
+        }
+        PeerResponse::Current(None) => {
+            error_response(StatusCode::NOT_FOUND, "this replica does not have this key")
+        }
+        PeerResponse::Stored => json_response(StatusCode::OK, json!({"stored": true}).to_string()),
     }
 }
 
-/// An error response.
-pub(super) fn error(status: StatusCode, text: &str) -> Response<Body> {
-    response(status, json!({ "error": text }).to_string())
+/// Builds a response with the JSON body `{"error": text}`.
+pub(super) fn error_response(status: StatusCode, text: &str) -> Response<Body> {
+    json_response(status, json!({ "error": text }).to_string())
 }
 
-fn response(status: StatusCode, body: String) -> Response<Body> {
+fn json_response(status: StatusCode, body: String) -> Response<Body> {
     let mut response = Response::new(Body::from(body));
     *response.status_mut() = status;
     let json = header::HeaderValue::from_static("application/json");
@@ -68,9 +75,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_are_one_part_of_a_path() {
-        assert_eq!(public("k1"), "/kv/k1");
-        assert_eq!(public("a/b c?"), "/kv/a%2Fb%20c%3F");
-        assert_eq!(internal("ü"), "/internal/%C3%BC");
+    fn encodes_key_as_one_path_segment() {
+        assert_eq!(public_path("k1"), "/kv/k1");
+        assert_eq!(public_path("a/b c?"), "/kv/a%2Fb%20c%3F");
+        assert_eq!(internal_path("ü"), "/internal/%C3%BC");
     }
 }

@@ -11,39 +11,41 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 
 use super::api;
-use crate::quorum::{Answer, Request};
+use crate::quorum::{PeerResponse, Request};
 
 /// Maximum size of a response in bytes.
-const ANSWER_BYTES: usize = 4 << 20;
+const MAX_RESPONSE_BYTES: usize = 4 << 20;
 
-/// An HTTP client, which keeps its connections.
+/// An HTTP client with connection pooling and a timeout for each request.
 #[derive(Debug, Clone)]
-pub(super) struct Caller {
+pub(super) struct HttpClient {
     client: Client<HttpConnector, Body>,
     timeout: Duration,
 }
 
-/// Why there is no response.
+/// An error from an HTTP request that received no complete response.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum NoAnswer {
+pub(super) enum RequestError {
     /// The request timed out.
     #[error("no response within {} ms", .0.as_millis())]
     TimedOut(Duration),
     /// The connection failed.
     #[error("{0}")]
-    Broken(String),
+    Transport(String),
 }
 
-impl NoAnswer {
-    /// Includes all causes: the last one says most.
-    fn broken(error: &(dyn Error + 'static)) -> Self {
+impl RequestError {
+    /// Creates a transport error that includes the whole chain of sources, because the root cause
+    /// is the most informative.
+    fn transport(error: &(dyn Error + 'static)) -> Self {
         let causes = std::iter::successors(Some(error), |error| (**error).source());
-        let texts: Vec<String> = causes.map(ToString::to_string).collect();
-        Self::Broken(texts.join(": "))
+        let messages: Vec<String> = causes.map(ToString::to_string).collect();
+        Self::Transport(messages.join(": "))
     }
 }
 
-impl Caller {
+impl HttpClient {
+    /// Creates a client whose requests fail after `timeout`.
     pub(super) fn new(timeout: Duration) -> Self {
         let mut connector = HttpConnector::new();
         connector.set_nodelay(true);
@@ -55,49 +57,51 @@ impl Caller {
     }
 
     /// Sends a request and waits for the whole response.
-    pub(super) async fn call(
+    pub(super) async fn send(
         &self,
         method: Method,
         peer: &Authority,
         path: &str,
         body: String,
-    ) -> Result<(StatusCode, Bytes), NoAnswer> {
+    ) -> Result<(StatusCode, Bytes), RequestError> {
         let request = HttpRequest::builder()
             .method(method)
             .uri(format!("http://{peer}{path}"))
             .body(Body::from(body))
-            .map_err(|e| NoAnswer::broken(&e))?;
+            .map_err(|e| RequestError::transport(&e))?;
         let exchange = async {
             let response = self.client.request(request).await;
-            let (head, body) = response.map_err(|e| NoAnswer::broken(&e))?.into_parts();
-            let body = to_bytes(Body::new(body), ANSWER_BYTES).await;
-            Ok((head.status, body.map_err(|e| NoAnswer::broken(&e))?))
+            let (head, body) = response
+                .map_err(|e| RequestError::transport(&e))?
+                .into_parts();
+            let body = to_bytes(Body::new(body), MAX_RESPONSE_BYTES).await;
+            Ok((head.status, body.map_err(|e| RequestError::transport(&e))?))
         };
         match tokio::time::timeout(self.timeout, exchange).await {
-            Ok(answer) => answer,
-            Err(_) => Err(NoAnswer::TimedOut(self.timeout)),
+            Ok(result) => result,
+            Err(_) => Err(RequestError::TimedOut(self.timeout)),
         }
     }
 
-    /// Sends a request about a key to a peer; `None` on any error.
-    pub(super) async fn ask(
+    /// Sends a request for a key to a peer's internal API. Returns `None` on any error.
+    pub(super) async fn send_to_peer(
         &self,
         peer: &Authority,
         key: &str,
         request: &Request,
-    ) -> Option<Answer> {
-        let path = api::internal(key);
+    ) -> Option<PeerResponse> {
+        let path = api::internal_path(key);
         let (method, body) = match request {
             Request::Read => (Method::GET, String::new()),
             Request::Store(entry) => (Method::PUT, serde_json::to_string(entry).ok()?),
         };
-        let (status, body) = self.call(method, peer, &path, body).await.ok()?;
+        let (status, body) = self.send(method, peer, &path, body).await.ok()?;
         match (request, status) {
-            (Request::Read, StatusCode::NOT_FOUND) => Some(Answer::Has(None)),
-            (Request::Read, StatusCode::OK) => {
-                Some(Answer::Has(Some(serde_json::from_slice(&body).ok()?)))
-            }
-            (Request::Store(_), StatusCode::OK) => Some(Answer::Stored),
+            (Request::Read, StatusCode::NOT_FOUND) => Some(PeerResponse::Current(None)),
+            (Request::Read, StatusCode::OK) => Some(PeerResponse::Current(Some(
+                serde_json::from_slice(&body).ok()?,
+            ))),
+            (Request::Store(_), StatusCode::OK) => Some(PeerResponse::Stored),
             _ => None,
         }
     }

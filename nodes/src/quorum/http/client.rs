@@ -1,4 +1,4 @@
-//! The client: two PUTs, two GETs and a file.
+//! A client that makes two PUTs and two GETs, and writes the results to a file.
 
 use std::path::Path;
 use std::time::Duration;
@@ -8,30 +8,30 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::api;
-use super::caller::Caller;
-use super::environment::{Environment, variable};
+use super::caller::HttpClient;
+use super::environment::{Environment, to_env_name};
 
-/// The file in the working directory for the values that were read.
-pub const RESULT: &str = "result.txt";
-/// Timeout of a request: longer than a replica waits for its own peers.
-const TIMEOUT: Duration = Duration::from_secs(2);
-/// Time for which a step is retried while a replica is not available yet.
+/// The file in the working directory to which the client writes the values that it read.
+pub const RESULT_FILE: &str = "result.txt";
+/// Timeout for one request. It exceeds the time that a replica waits for its own peers.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum time for which a step is retried while a replica is unavailable.
 const MAX_RETRY_TIME: Duration = Duration::from_secs(5);
-/// Pause between retries.
-const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// Delay between retries.
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// Why the client failed.
+/// An error from running the client.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// The address of this replica is not known.
+    /// The environment has no address for the named replica.
     #[error(
         "no address for {0}: set PEER_{name}_HOST and PEER_{name}_PORT",
-        name = variable(.0)
+        name = to_env_name(.0)
     )]
-    Unknown(&'static str),
-    /// A step failed.
+    UnknownPeer(&'static str),
+    /// A request did not receive the expected response.
     #[error("{step}: expected {expected}, got {got}")]
-    Step {
+    UnexpectedResponse {
         /// The request.
         step: String,
         /// The expected response.
@@ -39,18 +39,15 @@ pub enum ClientError {
         /// The actual response.
         got: String,
     },
-    /// The result could not be written.
-    #[error("cannot write {RESULT}: {0}")]
-    Result(std::io::Error),
+    /// The result file could not be written.
+    #[error("cannot write {RESULT_FILE}: {0}")]
+    WriteResult(std::io::Error),
 }
 
-/// Runs all steps, and writes the result.
+/// Sends all requests and writes the result file to `directory`.
 pub(super) async fn run(environment: &Environment, directory: &Path) -> Result<(), ClientError> {
-    let caller = Caller::new(TIMEOUT);
-    let client = Client {
-        environment,
-        caller,
-    };
+    let http = HttpClient::new(REQUEST_TIMEOUT);
+    let client = Client { environment, http };
     client.put("peer0", "k1", "alpha").await?;
     client.put("peer1", "k2", "beta").await?;
     let mut lines = String::new();
@@ -58,78 +55,82 @@ pub(super) async fn run(environment: &Environment, directory: &Path) -> Result<(
         let value = client.get("peer2", key).await?;
         lines.push_str(&format!("{key}={value}\n"));
     }
-    std::fs::write(directory.join(RESULT), lines).map_err(ClientError::Result)
+    std::fs::write(directory.join(RESULT_FILE), lines).map_err(ClientError::WriteResult)
 }
 
 struct Client<'a> {
     environment: &'a Environment,
-    caller: Caller,
+    http: HttpClient,
 }
 
 impl Client<'_> {
     async fn put(&self, peer: &'static str, key: &str, value: &str) -> Result<(), ClientError> {
-        let path = api::public(key);
+        let path = api::public_path(key);
         let step = format!("PUT {path} with body {value:?} on {peer}");
         let expected = "status 200";
-        match self.call(Method::PUT, peer, &path, value).await? {
+        match self
+            .send_with_retry(Method::PUT, peer, &path, value)
+            .await?
+        {
             Ok((StatusCode::OK, _)) => Ok(()),
-            other => Err(ClientError::Step {
+            other => Err(ClientError::UnexpectedResponse {
                 step,
                 expected,
-                got: text_of(other),
+                got: describe_response(other),
             }),
         }
     }
 
     async fn get(&self, peer: &'static str, key: &str) -> Result<String, ClientError> {
-        let path = api::public(key);
-        let answer = self.call(Method::GET, peer, &path, "").await?;
-        if let Ok((StatusCode::OK, text)) = &answer
+        let path = api::public_path(key);
+        let response = self.send_with_retry(Method::GET, peer, &path, "").await?;
+        if let Ok((StatusCode::OK, text)) = &response
             && let Ok(body) = serde_json::from_str::<Value>(text)
             && let Some(value) = body["value"].as_str()
         {
             return Ok(value.to_owned());
         }
-        Err(ClientError::Step {
+        Err(ClientError::UnexpectedResponse {
             step: format!("GET {path} on {peer}"),
             expected: "status 200 and a JSON object with a \"value\"",
-            got: text_of(answer),
+            got: describe_response(response),
         })
     }
 
-    /// Retries until there is a response other than 503, or time is up.
-    async fn call(
+    /// Retries a request until it receives a response other than 503 or `MAX_RETRY_TIME` has
+    /// passed. Returns the outcome of the last attempt.
+    async fn send_with_retry(
         &self,
         method: Method,
         peer: &'static str,
         path: &str,
         body: &str,
     ) -> Result<Result<(StatusCode, String), String>, ClientError> {
-        let address = self.environment.peer(peer);
-        let address = address.ok_or(ClientError::Unknown(peer))?;
+        let address = self.environment.peer_address(peer);
+        let address = address.ok_or(ClientError::UnknownPeer(peer))?;
         let mut last = Err("nothing".to_owned());
         let attempts = async {
             loop {
                 let body = body.to_owned();
-                let answer = self.caller.call(method.clone(), address, path, body).await;
-                last = match answer {
+                let response = self.http.send(method.clone(), address, path, body).await;
+                last = match response {
                     Ok((status, body)) => Ok((status, String::from_utf8_lossy(&body).into())),
                     Err(error) => Err(error.to_string()),
                 };
                 match &last {
                     Ok((status, _)) if *status != StatusCode::SERVICE_UNAVAILABLE => return,
-                    _ => pause().await,
+                    _ => sleep_before_retry().await,
                 }
             }
         };
-        // When time is up, the last response is returned.
+        // On timeout, return the outcome of the last attempt.
         let _ = timeout(MAX_RETRY_TIME, attempts).await;
         Ok(last)
     }
 }
 
-fn text_of(answer: Result<(StatusCode, String), String>) -> String {
-    match answer {
+fn describe_response(response: Result<(StatusCode, String), String>) -> String {
+    match response {
         Ok((status, body)) => format!("status {status} and {body:?}"),
         Err(error) => error,
     }
@@ -137,8 +138,8 @@ fn text_of(answer: Result<(StatusCode, String), String>) -> String {
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "nobody tells when a replica listens"
+    reason = "there is no notification when a replica starts listening"
 )]
-async fn pause() {
-    tokio::time::sleep(RETRY_PAUSE).await;
+async fn sleep_before_retry() {
+    tokio::time::sleep(RETRY_DELAY).await;
 }

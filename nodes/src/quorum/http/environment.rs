@@ -8,16 +8,16 @@ use axum::http::uri::Authority;
 
 const EXAMPLE: &str = "PORT=7000 PEER_PEER1_HOST=127.0.0.1 PEER_PEER1_PORT=7001";
 
-/// The environment variables of a program.
+/// A program's configuration, as read from environment variables.
 #[derive(Debug)]
 pub(super) struct Environment {
     port: Option<String>,
     name: Option<String>,
-    /// Host and port of each peer, by its name in the variables.
+    /// The host and port of each peer, keyed by the `<NAME>` part of its variables.
     pub(super) peers: BTreeMap<String, Authority>,
 }
 
-/// Why the environment variables are not usable.
+/// An error from missing or invalid environment variables.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EnvironmentError {
     /// `PORT` is missing.
@@ -29,44 +29,44 @@ pub enum EnvironmentError {
          Example: {EXAMPLE}"
     )]
     NoPeers,
-    /// One half of a pair is missing.
-    #[error("{there} is set but {missing} is not. A peer needs both. Example: {EXAMPLE}")]
-    Half {
-        /// The variable that is there.
-        there: String,
-        /// The one that is not.
+    /// Only one of a peer's `HOST` and `PORT` variables is set.
+    #[error("{present} is set but {missing} is not. A peer needs both. Example: {EXAMPLE}")]
+    IncompletePeer {
+        /// The variable that is set.
+        present: String,
+        /// The variable that is missing.
         missing: String,
     },
     /// A port is not valid.
     #[error("{variable} is {value:?}: expected a port from 1 to 65535")]
-    BadPort {
-        /// The variable.
+    InvalidPort {
+        /// The name of the variable.
         variable: String,
-        /// Its value.
+        /// The invalid value.
         value: String,
     },
     /// A host is not valid.
     #[error("{variable} is {value:?}: expected a host name or address")]
-    BadHost {
-        /// The variable.
+    InvalidHost {
+        /// The name of the variable.
         variable: String,
-        /// Its value.
+        /// The invalid value.
         value: String,
     },
-    /// A peer has this replica's own name.
+    /// A peer has the same name as this replica.
     #[error(
         "this replica and one of its peers are both named {0:?}. Set NAME to a unique name, or \
          rename the working directory"
     )]
-    SameName(String),
-    /// There is no name.
+    DuplicateName(String),
+    /// `NAME` is not set, and the working directory has no usable name.
     #[error("this replica has no name: set NAME, or start it in a directory named after it")]
     NoName,
 }
 
 impl Environment {
-    /// Reads the variables concerned. Those that are not UTF-8 are ignored.
-    pub(super) fn of(
+    /// Parses the relevant environment variables. Variables that are not UTF-8 are ignored.
+    pub(super) fn from_vars(
         variables: impl IntoIterator<Item = (OsString, OsString)>,
     ) -> Result<Self, EnvironmentError> {
         let text = |(key, value): (OsString, OsString)| {
@@ -85,14 +85,14 @@ impl Environment {
             }
         }
         if let Some(name) = ports.keys().find(|name| !hosts.contains_key(*name)) {
-            return Err(half(name, "PORT", "HOST"));
+            return Err(incomplete_peer_error(name, "PORT", "HOST"));
         }
         let mut peers = BTreeMap::new();
         for (name, host) in hosts {
             let Some(port) = ports.get(name) else {
-                return Err(half(name, "HOST", "PORT"));
+                return Err(incomplete_peer_error(name, "HOST", "PORT"));
             };
-            peers.insert(name.to_owned(), authority(name, host, port)?);
+            peers.insert(name.to_owned(), parse_authority(name, host, port)?);
         }
         Ok(Self {
             port: variables.get("PORT").cloned(),
@@ -101,13 +101,14 @@ impl Environment {
         })
     }
 
-    /// The port to listen on.
+    /// Returns the port to listen on. Fails if `PORT` is missing or invalid.
     pub(super) fn port(&self) -> Result<u16, EnvironmentError> {
         let port = self.port.as_ref().ok_or(EnvironmentError::NoPort)?;
         parse_port("PORT", port)
     }
 
-    /// The names of this replica and of its peers.
+    /// Returns the name of this replica and the names of its peers. The replica's name is `NAME`,
+    /// or else the last component of `directory`.
     pub(super) fn names(
         &self,
         directory: &Path,
@@ -115,58 +116,61 @@ impl Environment {
         if self.peers.is_empty() {
             return Err(EnvironmentError::NoPeers);
         }
-        let last = || Some(directory.file_name()?.to_str()?.to_owned());
+        let directory_name = || Some(directory.file_name()?.to_str()?.to_owned());
         let given = self.name.clone().filter(|name| !name.is_empty());
-        let name = given.or_else(last).ok_or(EnvironmentError::NoName)?;
-        match self.peers.contains_key(&variable(&name)) {
-            true => Err(EnvironmentError::SameName(name)),
+        let name = given
+            .or_else(directory_name)
+            .ok_or(EnvironmentError::NoName)?;
+        match self.peers.contains_key(&to_env_name(&name)) {
+            true => Err(EnvironmentError::DuplicateName(name)),
             false => Ok((name, self.peers.keys().cloned().collect())),
         }
     }
 
-    /// The address of the peer with this name.
-    pub(super) fn peer(&self, name: &str) -> Option<&Authority> {
-        self.peers.get(&variable(name))
+    /// Returns the address of the peer with this name.
+    pub(super) fn peer_address(&self, name: &str) -> Option<&Authority> {
+        self.peers.get(&to_env_name(name))
     }
 }
 
-/// A name as it is written in variables.
-pub(super) fn variable(name: &str) -> String {
-    let sign = |c: char| match c.is_ascii_alphanumeric() {
+/// Converts a peer name to its form in environment variables: uppercase, with `_` for each
+/// character that is not ASCII alphanumeric.
+pub(super) fn to_env_name(name: &str) -> String {
+    let convert = |c: char| match c.is_ascii_alphanumeric() {
         true => c.to_ascii_uppercase(),
         false => '_',
     };
-    name.chars().map(sign).collect()
+    name.chars().map(convert).collect()
 }
 
-fn half(name: &str, there: &str, missing: &str) -> EnvironmentError {
-    EnvironmentError::Half {
-        there: format!("PEER_{name}_{there}"),
+fn incomplete_peer_error(name: &str, present: &str, missing: &str) -> EnvironmentError {
+    EnvironmentError::IncompletePeer {
+        present: format!("PEER_{name}_{present}"),
         missing: format!("PEER_{name}_{missing}"),
     }
 }
 
-fn authority(name: &str, host: &str, port: &str) -> Result<Authority, EnvironmentError> {
+fn parse_authority(name: &str, host: &str, port: &str) -> Result<Authority, EnvironmentError> {
     let port = parse_port(&format!("PEER_{name}_PORT"), port)?;
-    let bare = host.contains(':') && !host.starts_with('[');
-    let text = match bare {
+    let is_bare_ipv6 = host.contains(':') && !host.starts_with('[');
+    let text = match is_bare_ipv6 {
         true => format!("[{host}]:{port}"),
         false => format!("{host}:{port}"),
     };
-    let bad = || EnvironmentError::BadHost {
+    let invalid_host = || EnvironmentError::InvalidHost {
         variable: format!("PEER_{name}_HOST"),
         value: host.to_owned(),
     };
-    let authority: Authority = text.parse().map_err(|_| bad())?;
+    let authority: Authority = text.parse().map_err(|_| invalid_host())?;
     match authority.host().is_empty() {
-        true => Err(bad()),
+        true => Err(invalid_host()),
         false => Ok(authority),
     }
 }
 
 fn parse_port(variable: &str, value: &str) -> Result<u16, EnvironmentError> {
     let port = value.parse().ok().filter(|port| *port > 0);
-    port.ok_or_else(|| EnvironmentError::BadPort {
+    port.ok_or_else(|| EnvironmentError::InvalidPort {
         variable: variable.to_owned(),
         value: value.to_owned(),
     })
@@ -181,19 +185,19 @@ mod tests {
             let (key, value) = word.split_once('=').expect("a variable");
             (key.into(), value.into())
         };
-        Environment::of(text.split_whitespace().map(pair))
+        Environment::from_vars(text.split_whitespace().map(pair))
     }
 
-    fn complaint(text: &str) -> String {
+    fn error_message(text: &str) -> String {
         let error = environment(text).and_then(|e| {
             e.port()?;
             e.names(Path::new("/cluster/peer0"))
         });
-        error.expect_err("not enough").to_string()
+        error.expect_err("the environment is invalid").to_string()
     }
 
     #[test]
-    fn peers_are_all_pairs() {
+    fn parses_host_and_port_pairs() {
         let found = environment(
             "PORT=1 PEER_PEER1_HOST=127.0.0.1 PEER_PEER1_PORT=2 PEER_B_2_HOST=::1 PEER_B_2_PORT=3 \
              PEERS=x HOST_PEER_PORT=y",
@@ -203,29 +207,32 @@ mod tests {
         let names = found.names(Path::new("/cluster/peer0")).expect("names");
         assert_eq!(names.0, "peer0");
         assert_eq!(names.1, ["B_2", "PEER1"]);
-        assert_eq!(found.peer("b-2").expect("a peer").as_str(), "[::1]:3");
+        assert_eq!(
+            found.peer_address("b-2").expect("a peer").as_str(),
+            "[::1]:3"
+        );
     }
 
     #[test]
-    fn a_name_is_given_or_that_of_the_directory() {
+    fn name_variable_overrides_directory_name() {
         let pair = "PEER_PEER1_HOST=h PEER_PEER1_PORT=2";
         let given = environment(&format!("{pair} NAME=left")).expect("complete");
         let names = given.names(Path::new("/cluster/peer0")).expect("names");
         assert_eq!(names.0, "left");
-        assert!(complaint(&format!("PORT=1 NAME=peer1 {pair}")).contains("one of its peers"));
+        assert!(error_message(&format!("PORT=1 NAME=peer1 {pair}")).contains("one of its peers"));
     }
 
     #[test]
-    fn what_is_missing_is_said() {
-        assert!(complaint("").starts_with("PORT is not set"));
-        assert!(complaint("PORT=1").starts_with("no peers are configured"));
-        let half = complaint("PORT=1 PEER_PEER1_HOST=h");
+    fn reports_missing_and_invalid_variables() {
+        assert!(error_message("").starts_with("PORT is not set"));
+        assert!(error_message("PORT=1").starts_with("no peers are configured"));
+        let half = error_message("PORT=1 PEER_PEER1_HOST=h");
         assert!(half.starts_with("PEER_PEER1_HOST is set but PEER_PEER1_PORT is not"));
-        let half = complaint("PORT=1 PEER_PEER1_PORT=2");
+        let half = error_message("PORT=1 PEER_PEER1_PORT=2");
         assert!(half.starts_with("PEER_PEER1_PORT is set but PEER_PEER1_HOST is not"));
         let bad = "PORT=0 PEER_PEER1_HOST=h PEER_PEER1_PORT=2";
-        assert!(complaint(bad).starts_with("PORT is \"0\": expected a port"));
+        assert!(error_message(bad).starts_with("PORT is \"0\": expected a port"));
         let bad = "PORT=1 PEER_PEER1_HOST=h/x PEER_PEER1_PORT=2";
-        assert!(complaint(bad).starts_with("PEER_PEER1_HOST is \"h/x\""));
+        assert!(error_message(bad).starts_with("PEER_PEER1_HOST is \"h/x\""));
     }
 }

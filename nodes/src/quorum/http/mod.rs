@@ -1,11 +1,11 @@
-//! Replicas and their client as processes that speak HTTP: the only part of this crate that uses
-//! the network, the environment and tokio.
+//! The HTTP replica and client programs. This is the only part of the crate that uses the network,
+//! environment variables and tokio.
 //!
 //! - `environment`: the addresses of a program and its peers.
-//! - `api`: paths and responses.
-//! - `caller`: HTTP requests with a timeout.
+//! - `api`: URL paths and responses.
+//! - `http_client`: HTTP requests with a timeout.
 //! - `server`: connects a replica to its peers, its clients and its storage.
-//! - `client`: two PUTs, two GETs and a file.
+//! - `client`: a client that makes two PUTs and two GETs, and writes the results to a file.
 
 mod api;
 mod caller;
@@ -15,67 +15,70 @@ mod server;
 
 use std::io;
 
-pub use client::{ClientError, RESULT};
+pub use client::{ClientError, RESULT_FILE};
 pub use environment::EnvironmentError;
-pub use server::STORAGE;
+pub use server::STORAGE_FILE;
 
-use super::UnknownBug;
-use super::zoo::flaw_named;
+use super::UnknownBugError;
+use super::zoo::find_bug;
 use environment::Environment;
 
-/// Why a program of the store failed.
+/// An error from running the replica or the client.
 #[derive(Debug, thiserror::Error)]
 pub enum HttpError {
-    /// There is no such bug.
+    /// The requested bug does not exist.
     #[error(transparent)]
-    Unknown(#[from] UnknownBug),
-    /// The environment variables are not usable.
+    UnknownBug(#[from] UnknownBugError),
+    /// The environment variables are missing or invalid.
     #[error(transparent)]
     Environment(#[from] EnvironmentError),
     /// A step of the client failed.
     #[error(transparent)]
     Client(#[from] ClientError),
     /// The replica cannot listen on its port.
-    #[error("cannot listen on 127.0.0.1:{port}: {why}")]
-    Port {
+    #[error("cannot listen on 127.0.0.1:{port}: {error}")]
+    Listen {
         /// The port.
         port: u16,
-        /// The system's error.
-        why: io::Error,
+        /// The underlying I/O error.
+        error: io::Error,
     },
-    /// Another process uses this storage.
+    /// Another replica is using the storage directory.
     #[error("another replica is using this directory. Start each replica in its own directory")]
-    InUse,
-    /// Storage or sockets failed.
+    StorageInUse,
+    /// A storage or socket operation failed.
     #[error("I/O error: {0}")]
     Io(#[from] io::Error),
 }
 
-/// Runs a replica by its environment variables, with its storage in the working directory, until
-/// SIGTERM or SIGINT.
+/// Runs a replica until it receives `SIGTERM` or `SIGINT`. The replica is configured by environment
+/// variables and stores its data in the working directory.
 ///
 /// # Errors
-/// When there is no such bug, the variables are not usable, or the port or the storage fails.
+///
+/// Fails if `bug` is unknown, the environment variables are invalid, the port cannot be bound, or
+/// storage fails.
 pub fn run_replica(bug: Option<&str>) -> Result<(), HttpError> {
     // An unknown bug is reported even if the environment is not set up.
-    bug.map(flaw_named).transpose()?;
-    let environment = Environment::of(std::env::vars_os())?;
+    bug.map(find_bug).transpose()?;
+    let environment = Environment::from_vars(std::env::vars_os())?;
     let directory = std::env::current_dir()?;
-    runtime()?.block_on(server::run(&environment, &directory, bug))
+    build_runtime()?.block_on(server::run(&environment, &directory, bug))
 }
 
-/// Runs the client: PUT k1=alpha by peer0 and k2=beta by peer1, GET both from peer2, and write the
-/// values to [`RESULT`] in the working directory.
+/// Runs the client. It writes `k1=alpha` through peer0 and `k2=beta` through peer1, reads both keys
+/// from peer2, and saves the values to [`RESULT_FILE`] in the working directory.
 ///
 /// # Errors
-/// When the environment does not name the peers, or a step fails.
+///
+/// Fails if a peer is not configured in the environment, or if a step fails.
 pub fn run_client() -> Result<(), HttpError> {
-    let environment = Environment::of(std::env::vars_os())?;
+    let environment = Environment::from_vars(std::env::vars_os())?;
     let directory = std::env::current_dir()?;
-    Ok(runtime()?.block_on(client::run(&environment, &directory))?)
+    Ok(build_runtime()?.block_on(client::run(&environment, &directory))?)
 }
 
-fn runtime() -> io::Result<tokio::runtime::Runtime> {
+fn build_runtime() -> io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()

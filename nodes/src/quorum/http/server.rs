@@ -21,35 +21,36 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, oneshot};
 
-use super::caller::Caller;
+use super::caller::HttpClient;
 use super::environment::Environment;
 use super::{HttpError, api};
-use crate::quorum::{Ask, Effect, Replica, Reply, Request};
+use crate::quorum::{Effect, OutboundRequest, Replica, Reply, Request};
 use crate::storage;
 
-/// The storage of the replica, in the working directory.
-pub const STORAGE: &str = "quorum-kv.jsonl";
+/// The name of the replica's storage file, relative to its working directory.
+pub const STORAGE_FILE: &str = "quorum-kv.jsonl";
 /// Timeout of a request to a peer.
 const PEER_TIMEOUT: Duration = Duration::from_millis(500);
-/// Time for open requests to finish after the signal to end: as long as a PUT waits for its peers.
-const GRACE: Duration = Duration::from_millis(1000);
+/// Time that in-flight requests get to finish after SIGTERM or SIGINT. A PUT takes two rounds of
+/// peer requests, so this is twice the peer timeout.
+const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_millis(1000);
 
 /// The state shared by all requests.
 struct Server {
     state: Mutex<State>,
     peers: BTreeMap<String, Authority>,
-    caller: Caller,
-    /// Reports the error that ends this process.
-    broken: mpsc::UnboundedSender<io::Error>,
+    peer_client: HttpClient,
+    /// Reports a storage error, which shuts the server down.
+    fatal_errors: mpsc::UnboundedSender<io::Error>,
 }
 
 /// The mutable state, behind a lock.
 struct State {
     replica: Replica,
-    /// `None` after a failed write: from then on, nothing is acknowledged.
+    /// `None` after a failed write. From then on, no request is acknowledged.
     storage: Option<File>,
-    operations: u64,
-    waiting: BTreeMap<u64, oneshot::Sender<Reply>>,
+    last_operation_id: u64,
+    pending_replies: BTreeMap<u64, oneshot::Sender<Reply>>,
 }
 
 /// Runs a replica until SIGTERM or SIGINT.
@@ -62,21 +63,21 @@ pub(super) async fn run(
     let (name, peers) = environment.names(directory)?;
     let mut replica = Replica::new(&name, peers, bug)?;
     let file = recover(directory, &mut replica)?;
-    let (broken, mut why) = mpsc::unbounded_channel();
+    let (fatal_errors, mut fatal_errors_rx) = mpsc::unbounded_channel();
     let server = Arc::new(Server {
         state: Mutex::new(State {
             replica,
             storage: Some(file),
-            operations: 0,
-            waiting: BTreeMap::new(),
+            last_operation_id: 0,
+            pending_replies: BTreeMap::new(),
         }),
         peers: environment.peers.clone(),
-        caller: Caller::new(PEER_TIMEOUT),
-        broken,
+        peer_client: HttpClient::new(PEER_TIMEOUT),
+        fatal_errors,
     });
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
-    let listener = listener.map_err(|why| HttpError::Port { port, why })?;
-    // Responses are small, and clients wait for them.
+    let listener = listener.map_err(|error| HttpError::Listen { port, error })?;
+    // Disable Nagle's algorithm: responses are small, and clients wait for them.
     let listener = listener.tap_io(|connection| {
         let _ = connection.set_nodelay(true);
     });
@@ -85,28 +86,28 @@ pub(super) async fn run(
         signal(SignalKind::interrupt())?,
     );
     let (stop, stopped) = oneshot::channel::<()>();
-    let until = async {
+    let shutdown = async {
         let _ = stopped.await;
     };
-    let serving = axum::serve(listener, router(server)).with_graceful_shutdown(until);
+    let serving = axum::serve(listener, router(server)).with_graceful_shutdown(shutdown);
     let mut serving = pin!(serving.into_future());
     tokio::select! {
         result = &mut serving => return Ok(result?),
-        Some(error) = why.recv() => return Err(error.into()),
+        Some(error) = fatal_errors_rx.recv() => return Err(error.into()),
         _ = terminate.recv() => {}
         _ = interrupt.recv() => {}
     }
     drop(stop);
-    let _ = tokio::time::timeout(GRACE, serving).await;
+    let _ = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, serving).await;
     Ok(())
 }
 
-/// Locks the storage, and restores what earlier incarnations stored.
+/// Locks the storage file and replays its records into `replica`.
 fn recover(directory: &Path, replica: &mut Replica) -> Result<File, HttpError> {
-    let path = directory.join(STORAGE);
-    let file = storage::create(&path)?;
+    let path = directory.join(STORAGE_FILE);
+    let file = storage::open_or_create(&path)?;
     match file.try_lock() {
-        Err(TryLockError::WouldBlock) => return Err(HttpError::InUse),
+        Err(TryLockError::WouldBlock) => return Err(HttpError::StorageInUse),
         Err(TryLockError::Error(error)) => return Err(error.into()),
         Ok(()) => {}
     }
@@ -120,7 +121,7 @@ fn recover(directory: &Path, replica: &mut Replica) -> Result<File, HttpError> {
 fn router(server: Arc<Server>) -> Router {
     Router::new()
         .route("/kv/{key}", get(get_value).put(put_value))
-        .route("/internal/{key}", get(read).put(store))
+        .route("/internal/{key}", get(peer_read).put(peer_store))
         .with_state(server)
 }
 
@@ -139,79 +140,80 @@ async fn put_value(
     value: Bytes,
 ) -> Response<Body> {
     let Ok(value) = std::str::from_utf8(&value) else {
-        return api::error(StatusCode::BAD_REQUEST, "the value is not UTF-8");
+        return api::error_response(StatusCode::BAD_REQUEST, "the value is not UTF-8");
     };
     server
         .coordinate(|replica, operation| replica.put(operation, &key, value))
         .await
 }
 
-async fn read(
+async fn peer_read(
     Shared(server): Shared<Arc<Server>>,
     UrlPath(key): UrlPath<String>,
 ) -> Response<Body> {
-    server.serve(&key, Request::Read)
+    server.handle_peer_request(&key, Request::Read)
 }
 
-async fn store(
+async fn peer_store(
     Shared(server): Shared<Arc<Server>>,
     UrlPath(key): UrlPath<String>,
     entry: Bytes,
 ) -> Response<Body> {
     match serde_json::from_slice(&entry) {
-        Ok(entry) => server.serve(&key, Request::Store(entry)),
-        Err(error) => api::error(StatusCode::BAD_REQUEST, &error.to_string()),
+        Ok(entry) => server.handle_peer_request(&key, Request::Store(entry)),
+        Err(error) => api::error_response(StatusCode::BAD_REQUEST, &error.to_string()),
     }
 }
 
 impl Server {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn lock_state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts a client's operation and waits for its completion.
     async fn coordinate(
         self: &Arc<Self>,
-        begin: impl FnOnce(&mut Replica, u64) -> Vec<Effect>,
+        start: impl FnOnce(&mut Replica, u64) -> Vec<Effect>,
     ) -> Response<Body> {
         let (sender, receiver) = oneshot::channel();
         {
-            let mut state = self.state();
-            state.operations += 1;
-            let operation = state.operations;
-            state.waiting.insert(operation, sender);
-            let effects = begin(&mut state.replica, operation);
-            self.carry_out(&mut state, effects);
+            let mut state = self.lock_state();
+            state.last_operation_id += 1;
+            let operation = state.last_operation_id;
+            state.pending_replies.insert(operation, sender);
+            let effects = start(&mut state.replica, operation);
+            self.apply_effects(&mut state, effects);
         }
         match receiver.await {
-            Ok(reply) => api::reply(&reply),
-            Err(_) => failed(),
+            Ok(reply) => api::client_response(&reply),
+            Err(_) => storage_error_response(),
         }
     }
 
     /// Handles a peer's request.
-    fn serve(&self, key: &str, request: Request) -> Response<Body> {
-        let mut state = self.state();
-        let (line, answer) = state.replica.serve(key, request);
+    fn handle_peer_request(&self, key: &str, request: Request) -> Response<Body> {
+        let mut state = self.lock_state();
+        let (line, response) = state.replica.on_request(key, request);
         match self.append(&mut state, line.as_deref()) {
-            true => api::answer(&answer),
-            false => failed(),
+            true => api::peer_response(&response),
+            false => storage_error_response(),
         }
     }
 
-    /// Executes effects. After a failed write, all open operations fail instead.
-    fn carry_out(self: &Arc<Self>, state: &mut State, effects: Vec<Effect>) {
+    /// Executes effects in order. After a failed storage write, fails all pending operations
+    /// instead.
+    fn apply_effects(self: &Arc<Self>, state: &mut State, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
                 Effect::Append(line) => {
                     self.append(state, Some(&line));
                 }
-                _ if state.storage.is_none() => return state.waiting.clear(),
-                Effect::Ask(ask) => {
-                    tokio::spawn(Arc::clone(self).ask(ask));
+                _ if state.storage.is_none() => return state.pending_replies.clear(),
+                Effect::Send(request) => {
+                    tokio::spawn(Arc::clone(self).call_peer(request));
                 }
                 Effect::Reply { operation, reply } => {
-                    if let Some(client) = state.waiting.remove(&operation) {
+                    if let Some(client) = state.pending_replies.remove(&operation) {
                         // The client may have disconnected.
                         let _ = client.send(reply);
                     }
@@ -220,24 +222,33 @@ impl Server {
         }
     }
 
-    /// Sends a request to a peer and handles its answer. Boxed, because that may be recursive.
-    fn ask(self: Arc<Self>, ask: Ask) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    /// Sends a request to a peer and handles the response. The future is boxed because this
+    /// function is mutually recursive with `apply_effects`.
+    fn call_peer(
+        self: Arc<Self>,
+        ask: OutboundRequest,
+    ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(async move {
-            if ask.after_ms > 0 {
-                wait(Duration::from_millis(ask.after_ms)).await;
+            if ask.delay_ms > 0 {
+                sleep(Duration::from_millis(ask.delay_ms)).await;
             }
-            let answer = match self.peers.get(&ask.call.peer) {
-                Some(peer) => self.caller.ask(peer, &ask.key, &ask.request).await,
+            let response = match self.peers.get(&ask.call.peer) {
+                Some(peer) => {
+                    self.peer_client
+                        .send_to_peer(peer, &ask.key, &ask.request)
+                        .await
+                }
                 None => None,
             };
-            let mut state = self.state();
-            let effects = state.replica.answered(&ask.call, answer);
-            self.carry_out(&mut state, effects);
+            let mut state = self.lock_state();
+            let effects = state.replica.on_response(&ask.call, response);
+            self.apply_effects(&mut state, effects);
         })
     }
 
-    /// Appends a line to storage; returns false if this or an earlier write failed. Written lines
-    /// survive a kill, but a power cut may lose them.
+    /// Appends `line`, if any, to the storage file. Returns `false` if this or an earlier write
+    /// failed. There is no `fsync`, so the line survives a process kill but may be lost on power
+    /// failure.
     fn append(&self, state: &mut State, line: Option<&str>) -> bool {
         let Some(file) = &mut state.storage else {
             return false;
@@ -249,20 +260,20 @@ impl Server {
             return true;
         };
         state.storage = None;
-        let _ = self.broken.send(error);
+        let _ = self.fatal_errors.send(error);
         false
     }
 }
 
-fn failed() -> Response<Body> {
+fn storage_error_response() -> Response<Body> {
     let text = "this replica cannot write to its storage";
-    api::error(StatusCode::INTERNAL_SERVER_ERROR, text)
+    api::error_response(StatusCode::INTERNAL_SERVER_ERROR, text)
 }
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "what is late in the zoo is late by a while"
+    reason = "an injected bug delays replication in real time"
 )]
-async fn wait(time: Duration) {
-    tokio::time::sleep(time).await;
+async fn sleep(duration: Duration) {
+    tokio::time::sleep(duration).await;
 }

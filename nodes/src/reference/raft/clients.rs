@@ -1,4 +1,4 @@
-//! Requests of clients: any node takes them, and forwards them until a leader has a result.
+//! Client requests. Any node accepts a request and forwards it to the leader until it has a result.
 
 use std::collections::BTreeMap;
 
@@ -7,66 +7,70 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::log::{Op, OpId};
-use super::{FORWARD, Raft, Role, majority};
-use crate::state_machine::{Kv, Response, StateMachine, command};
-use crate::zoo::Flaw;
-use crate::{Context, Handled, Message};
+use super::{FORWARD_TIMER, Raft, Role, majority};
+use crate::state_machine::{Kv, Response, StateMachine, parse_command};
+use crate::zoo::Bug;
+use crate::{Context, HandlerResult, Message};
 
 /// Time after which a command is forwarded again.
-const RETRY_NS: u64 = 200_000_000;
-/// Time after which a request is dropped without an answer: its client has given up.
-const EXPIRY_NS: u64 = 10_000_000_000;
+const RETRY_INTERVAL_NS: u64 = 200_000_000;
+/// Time after which a request is dropped without a response, because its client has timed out.
+const REQUEST_TIMEOUT_NS: u64 = 10_000_000_000;
 
-/// The requests of this node's clients.
+/// The requests that this node has accepted from its clients.
 #[derive(Default)]
-pub(super) struct Requests {
+pub(super) struct ClientRequests {
     count: u64,
-    waiting: BTreeMap<OpId, Waiting>,
-    /// Responses to reads, by command, for a bug.
+    pending: BTreeMap<OpId, PendingRequest>,
+    /// Cached read responses by command. Used only by an injected bug.
     cache: BTreeMap<String, Response>,
 }
 
-struct Waiting {
+struct PendingRequest {
     client: String,
     msg_id: Box<RawValue>,
     command: Value,
-    since_ns: u64,
+    received_ns: u64,
 }
 
 /// The result of a forwarded command.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Outcome {
+pub(super) struct ForwardResponse {
     id: OpId,
     response: Response,
 }
 
 impl<M: StateMachine> Raft<M> {
-    pub(super) fn on_request(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    pub(super) fn on_client_request(
+        &mut self,
+        ctx: &mut Context,
+        message: &Message,
+    ) -> HandlerResult {
         let Some(msg_id) = message.msg_id else {
             return Ok(());
         };
-        let (command, requests) = (command(message)?, &mut self.requests);
-        let local = match self.flaws.0 {
-            Some(Flaw::NoGossip) => Some(self.machine.respond(&command)),
-            Some(Flaw::CachesReads) => requests.cache.get(&command.to_string()).cloned(),
+        let (command, requests) = (parse_command(message)?, &mut self.requests);
+        let local = match self.bugs.0 {
+            Some(Bug::NoGossip) => Some(self.machine.respond(&command)),
+            Some(Bug::CachesReads) => requests.cache.get(&command.to_string()).cloned(),
             _ => None,
         };
         if let Some(Response { kind, fields }) = local {
             ctx.reply(message, &kind, fields);
             return Ok(());
         }
-        if requests.waiting.is_empty() {
-            ctx.set_timer(FORWARD, RETRY_NS);
+        if requests.pending.is_empty() {
+            ctx.set_timer(FORWARD_TIMER, RETRY_INTERVAL_NS);
         }
         requests.count += 1;
         let id = (ctx.node_id().to_owned(), ctx.incarnation(), requests.count);
-        let waiting = Waiting {
+        let request = PendingRequest {
             client: message.src.to_string(),
             msg_id: msg_id.to_owned(),
             command: command.clone(),
-            since_ns: ctx.now_ns(),
+            received_ns: ctx.now_ns(),
         };
-        requests.waiting.insert(id.clone(), waiting);
+        requests.pending.insert(id.clone(), request);
         self.forward(ctx, Op { id, command });
         Ok(())
     }
@@ -78,37 +82,38 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Forwards the commands that have waited at least this long.
-    fn forward_older(&mut self, ctx: &mut Context, age_ns: u64) {
-        let waiting = self.requests.waiting.iter();
-        let due = waiting.filter(|(_, one)| one.since_ns + age_ns <= ctx.now_ns());
-        let ops = due.map(|(id, one)| Op {
+    /// Forwards the pending commands that are at least `age_ns` old.
+    fn forward_older_than(&mut self, ctx: &mut Context, age_ns: u64) {
+        let pending = self.requests.pending.iter();
+        let due = pending.filter(|(_, request)| request.received_ns + age_ns <= ctx.now_ns());
+        let ops = due.map(|(id, request)| Op {
             id: id.clone(),
-            command: one.command.clone(),
+            command: request.command.clone(),
         });
         for op in ops.collect::<Vec<_>>() {
             self.forward(ctx, op);
         }
     }
 
-    /// There is a new leader.
+    /// Forwards all pending commands. Called when the leader changes.
     pub(super) fn forward_all(&mut self, ctx: &mut Context) {
-        self.forward_older(ctx, 0);
+        self.forward_older_than(ctx, 0);
     }
 
-    pub(super) fn forward_again(&mut self, ctx: &mut Context) {
-        let waiting = &mut self.requests.waiting;
-        waiting.retain(|_, one| ctx.now_ns() < one.since_ns + EXPIRY_NS);
-        if !waiting.is_empty() {
-            ctx.set_timer(FORWARD, RETRY_NS);
-            // A leader has lost none of its own.
+    /// Drops expired requests and forwards the overdue ones again.
+    pub(super) fn on_forward_timeout(&mut self, ctx: &mut Context) {
+        let pending = &mut self.requests.pending;
+        pending.retain(|_, request| ctx.now_ns() < request.received_ns + REQUEST_TIMEOUT_NS);
+        if !pending.is_empty() {
+            ctx.set_timer(FORWARD_TIMER, RETRY_INTERVAL_NS);
+            // Only a follower has a leader to resend to. A leader cannot lose its own proposals.
             if let Role::Follower(_) = self.role {
-                self.forward_older(ctx, RETRY_NS);
+                self.forward_older_than(ctx, RETRY_INTERVAL_NS);
             }
         }
     }
 
-    /// Takes a command, if this node leads.
+    /// Queues a read or appends an update to the log. Does nothing unless this node is the leader.
     pub(super) fn propose(&mut self, ctx: &mut Context, op: Op) {
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -119,8 +124,8 @@ impl<M: StateMachine> Raft<M> {
             self.advance(ctx);
         } else if let Some(response) = self.responses.get(&op.id) {
             self.respond(ctx, op.id, response.clone());
-        } else if leader.proposed.insert(op.id.clone()) || self.flaws.has(Flaw::ExecutesTwice) {
-            if self.flaws.has(Flaw::AcksBeforeCommit) && op.command["type"] == "write" {
+        } else if leader.proposed.insert(op.id.clone()) || self.bugs.has(Bug::ExecutesTwice) {
+            if self.bugs.has(Bug::AcksBeforeCommit) && op.command["type"] == "write" {
                 let response = Kv::default().respond(&op.command);
                 self.respond(ctx, op.id.clone(), response);
             }
@@ -128,42 +133,44 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Applies what is committed. Two leaders can have appended the same command.
-    pub(super) fn apply(&mut self, ctx: &mut Context) {
+    /// Applies committed entries to the state machine. Duplicates are executed only once, since two
+    /// leaders may have appended the same command.
+    pub(super) fn apply_committed(&mut self, ctx: &mut Context) {
         while self.applied_index < self.commit_index
-            && let Some(entry) = self.log.after(self.applied_index).first()
+            && let Some(entry) = self.log.entries_after(self.applied_index).first()
         {
             self.applied_index += 1;
             let Some(Op { id, command }) = &entry.op else {
                 continue;
             };
             let response = self.responses.get(id).cloned().unwrap_or_else(|| {
-                if self.flaws.has(Flaw::AppliesTwice) {
+                if self.bugs.has(Bug::AppliesTwice) {
                     self.machine.respond(command);
                 }
                 self.machine.respond(command)
             });
-            if !self.flaws.has(Flaw::ExecutesTwice) {
+            if !self.bugs.has(Bug::ExecutesTwice) {
                 self.responses.insert(id.clone(), response.clone());
             }
-            let was_asked = match &mut self.role {
+            let was_proposed_here = match &mut self.role {
                 Role::Leader(leader) => leader.proposed.remove(id),
                 _ => false,
             };
-            if was_asked || id.0 == ctx.node_id() {
+            if was_proposed_here || id.0 == ctx.node_id() {
                 self.respond(ctx, id.clone(), response);
             }
         }
     }
 
-    /// Answers the reads that have passed the barrier: the leader knows all that is committed, by
-    /// an entry of its own term, and a majority has followed it after the read arrived.
-    pub(super) fn answer_reads(&mut self, ctx: &mut Context) {
+    /// Responds to the reads that have passed the read barrier. The leader must have committed an
+    /// entry of its own term, and a majority must have confirmed its leadership after the read
+    /// arrived.
+    pub(super) fn serve_reads(&mut self, ctx: &mut Context) {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         let round = match self.log.term_at(self.commit_index) == Some(self.log.term()) {
-            _ if self.flaws.has(Flaw::ReadsWithoutBarrier) => leader.round,
+            _ if self.bugs.has(Bug::ReadsWithoutBarrier) => leader.round,
             true => leader.confirmed_round(majority(ctx)),
             false => 0,
         };
@@ -174,23 +181,27 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Brings a result to the node that the client asked.
+    /// Delivers a response to the node that accepted the client's request.
     fn respond(&mut self, ctx: &mut Context, id: OpId, response: Response) {
-        let outcome = Outcome { id, response };
+        let outcome = ForwardResponse { id, response };
         if outcome.id.0 == ctx.node_id() {
-            self.on_result(ctx, outcome);
+            self.on_forward_response(ctx, outcome);
         } else {
             ctx.send(&outcome.id.0, "forward_res", &outcome);
         }
     }
 
-    pub(super) fn on_result(&mut self, ctx: &mut Context, Outcome { id, response }: Outcome) {
-        let Some(request) = self.requests.waiting.remove(&id) else {
+    pub(super) fn on_forward_response(
+        &mut self,
+        ctx: &mut Context,
+        ForwardResponse { id, response }: ForwardResponse,
+    ) {
+        let Some(request) = self.requests.pending.remove(&id) else {
             return;
         };
         let Response { kind, fields } = &response;
         ctx.reply_to(&request.client, &request.msg_id, kind, fields);
-        if self.flaws.has(Flaw::CachesReads) && kind == "read_ok" {
+        if self.bugs.has(Bug::CachesReads) && kind == "read_ok" {
             let command = request.command.to_string();
             self.requests.cache.insert(command, response);
         }

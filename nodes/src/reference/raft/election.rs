@@ -5,14 +5,16 @@ use std::collections::BTreeSet;
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
-use super::{ELECTION, HEARTBEAT_NS, Raft, Role, majority};
+use super::{ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, Raft, Role, majority};
 use crate::state_machine::StateMachine;
-use crate::zoo::Flaw;
-use crate::{Context, Handled, Message};
+use crate::zoo::Bug;
+use crate::{Context, HandlerResult, Message};
 
-/// The least election timeout; it is drawn from up to twice as much.
-const TIMEOUT_NS: u64 = 150_000_000;
-/// Maximum factor by which failed elections lengthen it, for networks with long round trips.
+/// The minimum election timeout. The actual timeout is sampled uniformly between this and twice
+/// this value.
+const MIN_ELECTION_TIMEOUT_NS: u64 = 150_000_000;
+/// The maximum factor by which failed elections extend the election timeout. The backoff lets
+/// elections succeed on networks with high latency.
 const MAX_BACKOFF: u64 = 4;
 
 #[derive(Serialize, Deserialize)]
@@ -24,21 +26,23 @@ struct RequestVote {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Vote {
+struct RequestVoteResponse {
     term: u64,
     vote_granted: bool,
 }
 
 impl<M: StateMachine> Raft<M> {
     /// Restarts the election timer.
-    pub(super) fn await_leader(&mut self, ctx: &mut Context) {
-        let timeout_ns = ctx.rng().random_range(TIMEOUT_NS..2 * TIMEOUT_NS);
-        let backoff = self.candidacies.clamp(1, MAX_BACKOFF);
-        ctx.set_timer(ELECTION, timeout_ns * backoff);
+    pub(super) fn reset_election_timer(&mut self, ctx: &mut Context) {
+        let timeout_ns = ctx
+            .rng()
+            .random_range(MIN_ELECTION_TIMEOUT_NS..2 * MIN_ELECTION_TIMEOUT_NS);
+        let backoff = self.election_attempts.clamp(1, MAX_BACKOFF);
+        ctx.set_timer(ELECTION_TIMER, timeout_ns * backoff);
     }
 
-    /// Stands for the next term.
-    pub(super) fn stand(&mut self, ctx: &mut Context) {
+    /// Becomes a candidate for the next term and requests votes from all peers.
+    pub(super) fn start_election(&mut self, ctx: &mut Context) {
         let request = RequestVote {
             term: self.log.term() + 1,
             candidate_id: ctx.node_id().to_owned(),
@@ -47,36 +51,46 @@ impl<M: StateMachine> Raft<M> {
         };
         let vote = Some(request.candidate_id.clone());
         self.log.set_term(ctx, request.term, vote);
-        self.assume(ctx, Role::Candidate(BTreeSet::new()));
-        self.candidacies += 1;
-        self.await_leader(ctx);
+        self.set_role(ctx, Role::Candidate(BTreeSet::new()));
+        self.election_attempts += 1;
+        self.reset_election_timer(ctx);
         for peer in ctx.peers().map(str::to_owned).collect::<Vec<_>>() {
-            let call = ctx.call(&peer, "request_vote", &request, 2 * HEARTBEAT_NS);
-            self.calls.insert(call);
+            let call = ctx.call(&peer, "request_vote", &request, 2 * HEARTBEAT_INTERVAL_NS);
+            self.pending_calls.insert(call);
         }
         self.count_votes(ctx);
     }
 
-    pub(super) fn on_request_vote(&mut self, ctx: &mut Context, message: &Message) -> Handled {
-        let request: RequestVote = message.body()?;
+    pub(super) fn on_request_vote(
+        &mut self,
+        ctx: &mut Context,
+        message: &Message,
+    ) -> HandlerResult {
+        let request: RequestVote = message.parse_body()?;
         let (term, candidate) = (self.log.term(), request.candidate_id);
-        let is_free = self.log.vote().is_none_or(|vote| vote == candidate);
+        let can_vote = self.log.voted_for().is_none_or(|vote| vote == candidate);
         let is_up_to_date = (request.last_log_term, request.last_log_index)
             >= (self.log.last_term(), self.log.last_index());
         let vote_granted = request.term == term
-            && (is_free || self.flaws.has(Flaw::VotesTwice))
-            && (is_up_to_date || self.flaws.has(Flaw::VoteIgnoresLog));
+            && (can_vote || self.bugs.has(Bug::VotesTwice))
+            && (is_up_to_date || self.bugs.has(Bug::VoteIgnoresLog));
         if vote_granted {
             self.log.set_term(ctx, term, Some(candidate));
-            self.await_leader(ctx);
+            self.reset_election_timer(ctx);
         }
-        ctx.reply(message, "request_vote_res", Vote { term, vote_granted });
+        ctx.reply(
+            message,
+            "request_vote_res",
+            RequestVoteResponse { term, vote_granted },
+        );
         Ok(())
     }
 
-    pub(super) fn on_vote(&mut self, ctx: &mut Context, reply: &Message) {
+    pub(super) fn on_request_vote_response(&mut self, ctx: &mut Context, reply: &Message) {
         if let Role::Candidate(voters) = &mut self.role
-            && reply.body().is_ok_and(|vote: Vote| vote.vote_granted)
+            && reply
+                .parse_body()
+                .is_ok_and(|vote: RequestVoteResponse| vote.vote_granted)
         {
             voters.insert(reply.src.to_string());
             self.count_votes(ctx);
@@ -84,9 +98,9 @@ impl<M: StateMachine> Raft<M> {
     }
 
     fn count_votes(&mut self, ctx: &mut Context) {
-        let quorum = majority(ctx) - usize::from(self.flaws.has(Flaw::WinsWithMinority));
+        let quorum = majority(ctx) - usize::from(self.bugs.has(Bug::WinsWithMinority));
         if matches!(&self.role, Role::Candidate(voters) if voters.len() + 1 >= quorum) {
-            self.lead(ctx);
+            self.become_leader(ctx);
         }
     }
 }

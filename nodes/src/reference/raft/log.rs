@@ -1,25 +1,28 @@
-//! The persistent state: term, vote and entries. Every change is stored before it is sent.
+//! Raft's persistent state: the term, the vote and the log entries. Every change is persisted
+//! before any message that depends on it is sent.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::Context;
-use crate::zoo::{Flaw, Flaws};
+use crate::zoo::{Bug, InjectedBug};
 
-/// A command with its identity, by which it is executed once however often it is in the log.
+/// A command with a unique ID, so that it is executed once even if the log contains it several
+/// times.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Op {
     pub(super) id: OpId,
     pub(super) command: Value,
 }
 
-/// The node that the client asked, its incarnation, and the number of the request there.
+/// Identifies a command by the node that accepted it, that node's incarnation and a sequence
+/// number.
 pub(super) type OpId = (String, u64, u64);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) term: u64,
-    /// None in the entry with which a leader begins its term.
+    /// `None` in the no-op entry that a leader appends at the start of its term.
     pub(super) op: Option<Op>,
 }
 
@@ -28,30 +31,31 @@ pub(super) struct Entry {
 #[serde(rename_all = "snake_case")]
 enum Record {
     Term(u64, Option<String>),
-    /// Replaces all entries from this index on.
+    /// An entry that replaces the log from the given index onwards.
     Entry(usize, Entry),
 }
 
-/// Indexes begin at 1; index 0 is the empty log, and has term 0.
+/// The log, current term and vote of a node. Indexes start at 1. Index 0 denotes the empty log and
+/// has term 0.
 #[derive(Debug, Default)]
 pub(super) struct Log {
     term: u64,
-    vote: Option<String>,
+    voted_for: Option<String>,
     entries: Vec<Entry>,
 }
 
 impl Log {
-    pub(super) fn recover(&mut self, record: &str, flaws: Flaws) {
+    pub(super) fn recover(&mut self, record: &str, bugs: InjectedBug) {
         match serde_json::from_str(record) {
-            Ok(Record::Term(..)) if flaws.has(Flaw::ForgetsTerm) => {}
-            Ok(record) => self.redo(record),
+            Ok(Record::Term(..)) if bugs.has(Bug::ForgetsTerm) => {}
+            Ok(record) => self.apply(record),
             Err(_) => {}
         }
     }
 
-    fn redo(&mut self, record: Record) {
+    fn apply(&mut self, record: Record) {
         match record {
-            Record::Term(term, vote) => (self.term, self.vote) = (term, vote),
+            Record::Term(term, vote) => (self.term, self.voted_for) = (term, vote),
             Record::Entry(index, entry) => {
                 self.entries.truncate(index - 1);
                 self.entries.push(entry);
@@ -61,23 +65,24 @@ impl Log {
 
     fn write(&mut self, ctx: &mut Context, record: Record) {
         ctx.store(&record);
-        self.redo(record);
+        self.apply(record);
     }
 
     pub(super) fn term(&self) -> u64 {
         self.term
     }
 
-    pub(super) fn vote(&self) -> Option<&str> {
-        self.vote.as_deref()
+    pub(super) fn voted_for(&self) -> Option<&str> {
+        self.voted_for.as_deref()
     }
 
     pub(super) fn set_term(&mut self, ctx: &mut Context, term: u64, vote: Option<String>) {
         self.write(ctx, Record::Term(term, vote));
     }
 
-    /// Puts an entry at an index. One of another term there is removed, with all that follow; one
-    /// of the same term is the same, and what follows it may have been acknowledged.
+    /// Writes `entry` at `index`. An existing entry with a different term is removed, along with
+    /// all later entries. An existing entry with the same term is identical and is kept, because
+    /// the entries after it may have been acknowledged.
     pub(super) fn put(&mut self, ctx: &mut Context, index: usize, entry: Entry) {
         if self.term_at(index) != Some(entry.term) {
             self.write(ctx, Record::Entry(index, entry));
@@ -99,14 +104,15 @@ impl Log {
         }
     }
 
-    /// The entries after an index.
-    pub(super) fn after(&self, index: usize) -> &[Entry] {
+    /// Returns the entries after `index`.
+    pub(super) fn entries_after(&self, index: usize) -> &[Entry] {
         self.entries.get(index..).unwrap_or_default()
     }
 
-    /// The index that a leader should try after a mismatch at this one: the end of a shorter log,
-    /// or else the last index before the conflicting term.
-    pub(super) fn before_conflict(&self, index: usize) -> usize {
+    /// Returns the `prev_log_index` that the leader should try after a mismatch at `index`. This is
+    /// the last index if the log is too short, and otherwise the last index before the conflicting
+    /// term.
+    pub(super) fn index_before_conflict(&self, index: usize) -> usize {
         match self.term_at(index) {
             None => self.last_index(),
             Some(term) => self.entries[..index].partition_point(|entry| entry.term < term),

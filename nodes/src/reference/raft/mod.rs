@@ -1,11 +1,13 @@
-//! A state machine replicated by Raft: linearizable, and available while a majority is.
+//! A state machine replicated with Raft. It is linearizable, and available while a majority of the
+//! nodes can communicate.
 //!
-//! Ongaro and Ousterhout, *In search of an understandable consensus algorithm*, 2014; reads are
-//! those of section 6.4 of Ongaro's thesis. There are no snapshots and no changes of membership.
+//! See Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*, 2014. Reads
+//! follow section 6.4 of Ongaro's thesis (read index). Snapshots and membership changes are not
+//! implemented.
 //!
-//! - `log`: what survives a crash.
-//! - `election`, `replication`: the two calls of Raft.
-//! - `clients`: forwarding, execution exactly once, and reads.
+//! - `log`: the persistent state.
+//! - `election`, `replication`: the `request_vote` and `append_entries` RPCs.
+//! - `clients`: request forwarding, exactly-once execution and reads.
 
 mod clients;
 mod election;
@@ -17,92 +19,92 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use crate::state_machine::{Response, StateMachine};
-use crate::zoo::{Flaw, Flaws};
-use crate::{Context, Handled, Message, Node};
-use clients::Requests;
+use crate::zoo::{Bug, InjectedBug};
+use crate::{Context, HandlerResult, Message, Node};
+use clients::ClientRequests;
 use log::{Log, OpId};
 use replication::Leader;
 
-/// The timer of a node that has not heard from a leader.
-const ELECTION: &str = "election";
-/// The timer of a leader's heartbeats.
-const HEARTBEAT: &str = "heartbeat";
-/// The timer of commands that are forwarded again.
-const FORWARD: &str = "forward";
+/// The timer that starts an election if no leader has been heard from.
+const ELECTION_TIMER: &str = "election";
+/// The timer that triggers the leader's heartbeats.
+const HEARTBEAT_TIMER: &str = "heartbeat";
+/// The timer that retries forwarded commands.
+const FORWARD_TIMER: &str = "forward";
 
-/// Time between heartbeats, and until a call is repeated.
-const HEARTBEAT_NS: u64 = 50_000_000;
+/// The interval between heartbeats, and between retries of `append_entries`.
+const HEARTBEAT_INTERVAL_NS: u64 = 50_000_000;
 
 enum Role {
-    /// With its leader, if it has heard from one in this term.
+    /// A follower, with the ID of the current term's leader if it is known.
     Follower(Option<String>),
-    /// With the other nodes that have voted for it.
+    /// A candidate, with the peers that have voted for it.
     Candidate(BTreeSet<String>),
     Leader(Leader),
 }
 
-/// See the module.
+/// A Raft node that replicates the state machine `M`.
 pub(super) struct Raft<M> {
-    flaws: Flaws,
+    bugs: InjectedBug,
     log: Log,
     role: Role,
-    /// The open calls of the present role.
-    calls: BTreeSet<u64>,
-    /// The number of its candidacies since it last knew a leader.
-    candidacies: u64,
+    /// The IDs of the in-flight RPCs that were sent in the current role.
+    pending_calls: BTreeSet<u64>,
+    /// The number of elections this node has started since it last knew a leader.
+    election_attempts: u64,
     commit_index: usize,
     applied_index: usize,
     machine: M,
-    /// The results of all applied commands.
+    /// The responses to all applied commands, used to deduplicate retries.
     responses: BTreeMap<OpId, Response>,
-    requests: Requests,
+    requests: ClientRequests,
 }
 
 impl<M: StateMachine> Raft<M> {
-    pub(super) fn new(flaws: Flaws, machine: M) -> Self {
+    pub(super) fn new(bugs: InjectedBug, machine: M) -> Self {
         Self {
-            flaws,
+            bugs,
             log: Log::default(),
             role: Role::Follower(None),
-            calls: BTreeSet::new(),
-            candidacies: 0,
+            pending_calls: BTreeSet::new(),
+            election_attempts: 0,
             commit_index: 0,
             applied_index: 0,
             machine,
             responses: BTreeMap::new(),
-            requests: Requests::default(),
+            requests: ClientRequests::default(),
         }
     }
 
-    /// Changes the role. Replies to earlier calls are ignored from now on, so a reply always
-    /// belongs to the present term.
-    fn assume(&mut self, ctx: &mut Context, role: Role) {
-        for call in std::mem::take(&mut self.calls) {
+    /// Switches to `role` and cancels all in-flight RPCs, so any later reply belongs to the current
+    /// term.
+    fn set_role(&mut self, ctx: &mut Context, role: Role) {
+        for call in std::mem::take(&mut self.pending_calls) {
             ctx.cancel_call(call);
         }
         if let Role::Leader(_) = std::mem::replace(&mut self.role, role) {
-            self.await_leader(ctx);
+            self.reset_election_timer(ctx);
         }
     }
 
-    /// Follows into the term of a message, if that is newer.
+    /// Adopts the term of `message` and steps down to follower if that term is newer.
     fn observe_term(&mut self, ctx: &mut Context, message: &Message) {
         #[derive(Deserialize)]
         struct Term {
             term: u64,
         }
-        if let Ok(Term { term }) = message.body()
+        if let Ok(Term { term }) = message.parse_body()
             && term > self.log.term()
         {
             self.log.set_term(ctx, term, None);
-            if !(self.flaws.has(Flaw::KeepsLeading) && matches!(self.role, Role::Leader(_))) {
-                self.assume(ctx, Role::Follower(None));
+            if !(self.bugs.has(Bug::KeepsLeading) && matches!(self.role, Role::Leader(_))) {
+                self.set_role(ctx, Role::Follower(None));
             }
         }
     }
 }
 
-/// The least number of nodes that are more than half of all.
+/// Returns the size of the smallest majority of the cluster.
 fn majority(ctx: &Context) -> usize {
     let node_count = ctx.peers().count() + 1;
     node_count / 2 + 1
@@ -110,47 +112,47 @@ fn majority(ctx: &Context) -> usize {
 
 impl<M: StateMachine> Node for Raft<M> {
     fn recover(&mut self, record: &str) {
-        self.log.recover(record, self.flaws);
+        self.log.recover(record, self.bugs);
     }
 
-    fn start(&mut self, ctx: &mut Context) {
+    fn on_start(&mut self, ctx: &mut Context) {
         match majority(ctx) {
-            1 => self.stand(ctx),
-            _ => self.await_leader(ctx),
+            1 => self.start_election(ctx),
+            _ => self.reset_election_timer(ctx),
         }
     }
 
-    fn handle(&mut self, ctx: &mut Context, message: &Message) -> Handled {
-        self.on_request(ctx, message)
+    fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
+        self.on_client_request(ctx, message)
     }
 
-    fn peer(&mut self, ctx: &mut Context, message: &Message) -> Handled {
+    fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         self.observe_term(ctx, message);
         match &*message.kind {
             "request_vote" => self.on_request_vote(ctx, message)?,
             "append_entries" => self.on_append_entries(ctx, message)?,
-            "forward" => self.propose(ctx, message.body()?),
-            "forward_res" => self.on_result(ctx, message.body()?),
+            "forward" => self.propose(ctx, message.parse_body()?),
+            "forward_res" => self.on_forward_response(ctx, message.parse_body()?),
             _ => {}
         }
         Ok(())
     }
 
-    fn answered(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
-        self.calls.remove(&call);
+    fn on_reply(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
+        self.pending_calls.remove(&call);
         self.observe_term(ctx, reply);
         match self.role {
             Role::Follower(_) => {}
-            Role::Candidate(_) => self.on_vote(ctx, reply),
-            Role::Leader(_) => self.on_appended(ctx, reply),
+            Role::Candidate(_) => self.on_request_vote_response(ctx, reply),
+            Role::Leader(_) => self.on_append_entries_response(ctx, reply),
         }
     }
 
-    fn timer(&mut self, ctx: &mut Context, name: &'static str) {
+    fn on_timer(&mut self, ctx: &mut Context, name: &'static str) {
         match name {
-            ELECTION => self.stand(ctx),
-            HEARTBEAT => self.heartbeat(ctx),
-            _ => self.forward_again(ctx),
+            ELECTION_TIMER => self.start_election(ctx),
+            HEARTBEAT_TIMER => self.send_heartbeats(ctx),
+            _ => self.on_forward_timeout(ctx),
         }
     }
 }

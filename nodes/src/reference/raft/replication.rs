@@ -1,4 +1,4 @@
-//! Log replication: `append_entries`, and commitment.
+//! Log replication with `append_entries`, and advancing the commit index.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use super::log::{Entry, Op, OpId};
-use super::{ELECTION, HEARTBEAT, HEARTBEAT_NS, Raft, Role, majority};
+use super::{ELECTION_TIMER, HEARTBEAT_INTERVAL_NS, HEARTBEAT_TIMER, Raft, Role, majority};
 use crate::state_machine::StateMachine;
-use crate::zoo::Flaw;
-use crate::{Context, Handled, Message};
+use crate::zoo::Bug;
+use crate::{Context, HandlerResult, Message};
 
 /// Maximum number of entries in a message.
-const MAX_BATCH: usize = 256;
+const MAX_BATCH_ENTRIES: usize = 256;
 
 #[derive(Serialize, Deserialize)]
 struct AppendEntries<'a> {
@@ -25,69 +25,74 @@ struct AppendEntries<'a> {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Appended {
+struct AppendEntriesResponse {
     term: u64,
     success: bool,
-    /// The last index that matches; after a refusal, the one to try next.
+    /// On success, the last matching index. On failure, the `prev_log_index` to try next.
     index: usize,
 }
 
 /// The state of a leader.
 #[derive(Default)]
 pub(super) struct Leader {
-    followers: BTreeMap<String, Follower>,
-    /// The commands that it has appended and not yet applied; a retry is not appended again.
+    followers: BTreeMap<String, Progress>,
+    /// The commands that were appended but not yet applied, so that a retry is not appended again.
     pub(super) proposed: BTreeSet<OpId>,
-    /// The number of reads so far.
+    /// The sequence number of the latest read.
     pub(super) round: u64,
-    /// Reads that wait for a majority, each with its number.
+    /// The reads that wait for a majority to confirm leadership, each with its sequence number.
     pub(super) reads: VecDeque<(u64, Op)>,
 }
 
-/// What a leader knows of a follower. One call at a time is open; what waits is sent as a batch.
+/// The leader's replication state for one follower. At most one RPC is in flight, and entries that
+/// accumulate meanwhile are sent as a batch.
 #[derive(Default)]
-struct Follower {
+struct Progress {
     /// The `prev_log_index` of the next call.
     prev_index: usize,
     match_index: usize,
-    /// The batch has up to 2 to this power entries: one while the call may well be refused.
-    successes: u32,
-    /// The leader's round when the open call was made.
-    asked_round: Option<u64>,
-    /// That of the last call that was answered.
+    /// The base-2 logarithm of the batch limit. It grows with each success and resets on a
+    /// rejection, so probes carry only one entry.
+    batch_size_log2: u32,
+    /// The leader's `round` when the in-flight RPC was sent, or `None` if there is no such RPC.
+    in_flight_round: Option<u64>,
+    /// The leader's `round` when the last completed RPC was sent.
     confirmed_round: u64,
 }
 
 impl Leader {
-    /// The greatest value that `count` nodes have reached, of which the leader is one.
-    fn reached<T: Ord + Copy>(&self, count: usize, own: T, of: fn(&Follower) -> T) -> T {
-        let mut all: Vec<T> = self.followers.values().map(of).chain([own]).collect();
+    /// Returns the greatest value that at least `count` nodes have reached. The leader counts with
+    /// the value `own`.
+    fn quorum_value<T: Ord + Copy>(&self, count: usize, own: T, value: fn(&Progress) -> T) -> T {
+        let mut all: Vec<T> = self.followers.values().map(value).chain([own]).collect();
         all.sort_unstable();
         all[all.len() - count.max(1)]
     }
 
-    /// The last read after whose arrival a majority has still followed this leader.
+    /// Returns the sequence number of the latest read after whose arrival a majority confirmed this
+    /// leader.
     pub(super) fn confirmed_round(&self, majority: usize) -> u64 {
-        self.reached(majority, self.round, |follower| follower.confirmed_round)
+        self.quorum_value(majority, self.round, |follower| follower.confirmed_round)
     }
 }
 
 impl<M: StateMachine> Raft<M> {
-    /// Begins to lead, with an empty entry whose commitment commits all earlier ones.
-    pub(super) fn lead(&mut self, ctx: &mut Context) {
-        let follower = || Follower {
+    /// Becomes the leader and appends a no-op entry. Committing that entry commits all earlier
+    /// ones.
+    pub(super) fn become_leader(&mut self, ctx: &mut Context) {
+        let follower = || Progress {
             prev_index: self.log.last_index(),
-            ..Follower::default()
+            ..Progress::default()
         };
         let leader = Leader {
             followers: ctx.peers().map(|id| (id.to_owned(), follower())).collect(),
             ..Leader::default()
         };
-        self.assume(ctx, Role::Leader(leader));
-        self.candidacies = 0;
-        ctx.cancel_timer(ELECTION);
+        self.set_role(ctx, Role::Leader(leader));
+        self.election_attempts = 0;
+        ctx.cancel_timer(ELECTION_TIMER);
         self.append(ctx, None);
-        self.heartbeat(ctx);
+        self.send_heartbeats(ctx);
         self.forward_all(ctx);
     }
 
@@ -98,22 +103,23 @@ impl<M: StateMachine> Raft<M> {
         self.advance(ctx);
     }
 
-    pub(super) fn heartbeat(&mut self, ctx: &mut Context) {
+    pub(super) fn send_heartbeats(&mut self, ctx: &mut Context) {
         if matches!(&self.role, Role::Leader(leader) if !leader.followers.is_empty()) {
             self.replicate(ctx, true);
-            ctx.set_timer(HEARTBEAT, HEARTBEAT_NS);
+            ctx.set_timer(HEARTBEAT_TIMER, HEARTBEAT_INTERVAL_NS);
         }
     }
 
-    /// Calls the followers without an open call: all, or those for which entries or reads wait.
+    /// Sends `append_entries` to followers that have no RPC in flight. Unless `is_heartbeat` is
+    /// set, skips followers with no pending entries or reads.
     fn replicate(&mut self, ctx: &mut Context, is_heartbeat: bool) {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         for (id, follower) in &mut leader.followers {
-            let entries = self.log.after(follower.prev_index);
-            let has_news = !entries.is_empty() || follower.confirmed_round < leader.round;
-            if follower.asked_round.is_some() || !(has_news || is_heartbeat) {
+            let entries = self.log.entries_after(follower.prev_index);
+            let has_pending = !entries.is_empty() || follower.confirmed_round < leader.round;
+            if follower.in_flight_round.is_some() || !(has_pending || is_heartbeat) {
                 continue;
             }
             let request = AppendEntries {
@@ -121,21 +127,25 @@ impl<M: StateMachine> Raft<M> {
                 leader_id: ctx.node_id().to_owned(),
                 prev_log_index: follower.prev_index,
                 prev_log_term: self.log.term_at(follower.prev_index).unwrap_or(0),
-                entries: entries[..entries.len().min(1 << follower.successes)].into(),
+                entries: entries[..entries.len().min(1 << follower.batch_size_log2)].into(),
                 leader_commit: self.commit_index,
             };
-            follower.asked_round = Some(leader.round);
-            let call = ctx.call(id, "append_entries", request, HEARTBEAT_NS);
-            self.calls.insert(call);
+            follower.in_flight_round = Some(leader.round);
+            let call = ctx.call(id, "append_entries", request, HEARTBEAT_INTERVAL_NS);
+            self.pending_calls.insert(call);
         }
     }
 
-    pub(super) fn on_append_entries(&mut self, ctx: &mut Context, message: &Message) -> Handled {
-        let request: AppendEntries<'_> = message.body()?;
+    pub(super) fn on_append_entries(
+        &mut self,
+        ctx: &mut Context,
+        message: &Message,
+    ) -> HandlerResult {
+        let request: AppendEntries<'_> = message.parse_body()?;
         let (term, mut index) = (self.log.term(), request.prev_log_index);
-        let is_current = request.term == term || self.flaws.has(Flaw::AcceptsStaleLeader);
+        let is_current = request.term == term || self.bugs.has(Bug::AcceptsStaleLeader);
         let matches = self.log.term_at(index).is_some_and(|own| {
-            own == request.prev_log_term || self.flaws.has(Flaw::SkipsPrevLogTerm)
+            own == request.prev_log_term || self.bugs.has(Bug::SkipsPrevLogTerm)
         });
         let success = is_current && matches;
         if success {
@@ -143,63 +153,67 @@ impl<M: StateMachine> Raft<M> {
                 index += 1;
                 self.log.put(ctx, index, entry);
             }
-            // Entries after `index` may be those of another leader.
+            // Entries after `index` may be left over from another leader.
             self.commit_index = self.commit_index.max(request.leader_commit.min(index));
         } else {
-            index = self.log.before_conflict(index);
+            index = self.log.index_before_conflict(index);
         }
-        let reply = Appended {
+        let reply = AppendEntriesResponse {
             term,
             success,
             index,
         };
         ctx.reply(message, "append_entries_res", reply);
         if is_current {
-            self.follow(ctx, request.leader_id);
-            self.apply(ctx);
+            self.follow_leader(ctx, request.leader_id);
+            self.apply_committed(ctx);
         }
         Ok(())
     }
 
-    fn follow(&mut self, ctx: &mut Context, leader: String) {
-        self.candidacies = 0;
-        self.await_leader(ctx);
+    fn follow_leader(&mut self, ctx: &mut Context, leader: String) {
+        self.election_attempts = 0;
+        self.reset_election_timer(ctx);
         if !matches!(&self.role, Role::Follower(Some(known)) if *known == leader) {
-            self.assume(ctx, Role::Follower(Some(leader)));
+            self.set_role(ctx, Role::Follower(Some(leader)));
             self.forward_all(ctx);
         }
     }
 
-    pub(super) fn on_appended(&mut self, ctx: &mut Context, reply: &Message) {
+    pub(super) fn on_append_entries_response(&mut self, ctx: &mut Context, reply: &Message) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(&*reply.src)
-            && let Some(round) = follower.asked_round.take()
-            && let Ok(Appended { success, index, .. }) = reply.body()
+            && let Some(round) = follower.in_flight_round.take()
+            && let Ok(AppendEntriesResponse { success, index, .. }) = reply.parse_body()
         {
             (follower.confirmed_round, follower.prev_index) = (round, index);
             if success {
                 follower.match_index = index;
-                follower.successes = MAX_BATCH.ilog2().min(follower.successes + 1);
+                follower.batch_size_log2 =
+                    MAX_BATCH_ENTRIES.ilog2().min(follower.batch_size_log2 + 1);
             } else {
-                follower.successes = 0;
+                follower.batch_size_log2 = 0;
             }
             self.advance(ctx);
         }
     }
 
-    /// Does all that a leader can do now: commits, applies, answers reads, and replicates.
+    /// Advances the commit index, applies committed entries, serves reads and replicates. Does
+    /// nothing unless this node is the leader.
     pub(super) fn advance(&mut self, ctx: &mut Context) {
         let Role::Leader(leader) = &self.role else {
             return;
         };
-        let quorum = majority(ctx) - usize::from(self.flaws.has(Flaw::QuorumOffByOne));
-        let index = leader.reached(quorum, self.log.last_index(), |one| one.match_index);
-        let is_own = self.log.term_at(index) == Some(self.log.term());
-        if is_own || self.flaws.has(Flaw::CommitsPreviousTerm) {
+        let quorum = majority(ctx) - usize::from(self.bugs.has(Bug::QuorumOffByOne));
+        let index = leader.quorum_value(quorum, self.log.last_index(), |progress| {
+            progress.match_index
+        });
+        let is_current_term = self.log.term_at(index) == Some(self.log.term());
+        if is_current_term || self.bugs.has(Bug::CommitsPreviousTerm) {
             self.commit_index = self.commit_index.max(index);
         }
-        self.apply(ctx);
-        self.answer_reads(ctx);
+        self.apply_committed(ctx);
+        self.serve_reads(ctx);
         self.replicate(ctx, false);
     }
 }

@@ -1,18 +1,18 @@
-//! Workflow commands of GitHub Actions, and text that must not be taken for any.
+//! GitHub Actions workflow commands, and escaping that keeps other output from being run as one.
 
 use checker::Verdict;
 use serde_json::json;
 
-use super::report::Report;
-use crate::quote::shorten;
+use super::report::TestReport;
+use crate::quote::truncate_middle;
 
-/// GitHub drops further annotations of one kind in a step.
+/// The number of annotations of one kind that GitHub shows per step.
 const MAX_ANNOTATIONS: usize = 10;
 
-/// A text in which a runner finds no command: no line begins with `::`, and none has `##[`. In JSON
-/// the values stay the same.
+/// Neutralizes workflow commands in `text`, so that no line starts with `::` or contains `##[`. If
+/// `text` is JSON, its parsed value is unchanged.
 #[must_use]
-pub fn without_commands(text: &str) -> String {
+pub fn escape_workflow_commands(text: &str) -> String {
     let marker = if text.starts_with(['{', '[']) {
         "#\\u0023["
     } else {
@@ -27,21 +27,22 @@ pub fn without_commands(text: &str) -> String {
     lines.collect::<String>().replace("##[", marker)
 }
 
-fn command(kind: &str, title: &str, message: &str) -> String {
-    let data = |text: &str| {
+fn workflow_command(kind: &str, title: &str, message: &str) -> String {
+    let escape_data = |text: &str| {
         text.replace('%', "%25")
             .replace('\r', "%0D")
             .replace('\n', "%0A")
             .replace("##[", "## [")
     };
-    let title = data(&shorten(title, 200))
+    let title = escape_data(&truncate_middle(title, 200))
         .replace(':', "%3A")
         .replace(',', "%2C");
-    format!("::{kind} title={title}::{}\n", data(message))
+    format!("::{kind} title={title}::{}\n", escape_data(message))
 }
 
-impl Report {
-    /// An error for each of the first invalid cases, and a warning for unknown ones.
+impl TestReport {
+    /// Renders GitHub annotations: errors for invalid cases and warnings for unknown ones, at most
+    /// ten of each.
     #[must_use]
     pub fn to_annotations(&self) -> String {
         let mut text = String::new();
@@ -52,8 +53,8 @@ impl Report {
                 .filter(|case| case.verdict == verdict)
                 .take(MAX_ANNOTATIONS)
             {
-                let message = format!("{}\n{}", shorten(&case.note, 1000), case.replay);
-                text += &command(
+                let message = format!("{}\n{}", truncate_middle(&case.note, 1000), case.replay);
+                text += &workflow_command(
                     kind,
                     &format!("{}: {}", self.name, case.name),
                     message.trim_end(),
@@ -63,15 +64,15 @@ impl Report {
         text
     }
 
-    /// The two notices from which GitHub Classroom takes the points.
+    /// Renders the two notices from which GitHub Classroom reads the score.
     #[must_use]
     pub fn to_classroom(&self) -> String {
-        let [points, most] = self.points();
-        let report = json!({"totalPoints": points, "maxPoints": most}).to_string();
-        command(
+        let [points, max_points] = self.points();
+        let report = json!({"totalPoints": points, "maxPoints": max_points}).to_string();
+        workflow_command(
             "notice",
             "Autograding complete",
-            &format!("Points {points}/{most}"),
-        ) + &command("notice", "Autograding report", &report)
+            &format!("Points {points}/{max_points}"),
+        ) + &workflow_command("notice", "Autograding report", &report)
     }
 }

@@ -1,19 +1,20 @@
-//! Gradescope's `results.json`, and the Common Test Report Format.
+//! Gradescope's `results.json` and the Common Test Report Format (CTRF).
 
 use checker::Verdict;
 use serde_json::{Value, json};
 
-use super::report::{Case, Report};
+use super::report::{ReportCase, TestReport};
 
-impl Report {
+impl TestReport {
     fn time_s(&self) -> f64 {
         self.cases.iter().map(|case| case.time_s).sum()
     }
 
-    /// For Gradescope. All output is plain text, and nothing outside of a hidden test tells of it.
+    /// Renders Gradescope's `results.json`. All output is plain text, and the output of a hidden
+    /// test appears only in that test's entry.
     #[must_use]
     pub fn to_gradescope(&self) -> String {
-        let test = |(case, number): (&Case, u32)| {
+        let test = |(case, number): (&ReportCase, u32)| {
             let output = format!(
                 "{}: {}\n\n{}",
                 case.verdict.label(),
@@ -42,7 +43,8 @@ impl Report {
         format!("{document:#}\n")
     }
 
-    /// In CTRF, for a command that ended at this time since 1970. `unknown` is the status `other`.
+    /// Renders a CTRF report for a command that finished at `stop_ms`, in milliseconds since the
+    /// Unix epoch. The verdict `unknown` maps to the status `other`.
     #[must_use]
     pub fn to_ctrf(&self, stop_ms: i64) -> String {
         let count = |verdict| {
@@ -51,7 +53,7 @@ impl Report {
                 .filter(|case| case.verdict == verdict)
                 .count()
         };
-        let test = |case: &Case| {
+        let test = |case: &ReportCase| {
             json!({
                 "name": case.name,
                 "suite": [self.name],

@@ -1,5 +1,5 @@
-//! Results for other systems. Every outcome is first a [`Report`] of cases, so that each format is
-//! written once.
+//! Export formats for other tools. Every outcome is first converted to a [`TestReport`], so each
+//! format is implemented only once.
 
 mod github;
 mod json;
@@ -8,5 +8,5 @@ mod report;
 mod tests;
 mod text;
 
-pub use github::without_commands;
-pub use report::{Case, Report};
+pub use github::escape_workflow_commands;
+pub use report::{ReportCase, TestReport};

@@ -1,70 +1,70 @@
-//! An outcome as a list of cases: the checks of a run, the items of a suite, the submissions of a
-//! class, the cells of a campaign.
+//! A format-independent list of test cases. A case is a check of a run, an item of a suite, a
+//! submission of a class or a cell of a campaign.
 
 use checker::Verdict;
 use serde::Serialize;
 
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
-use crate::document::{ClassDocument, GradeDocument, ItemResult, QuotedMessage, VerdictDocument};
-use crate::outcome::{Document, Outcome};
+use crate::document::{ClassDocument, EvidenceMessage, GradeDocument, ItemResult, VerdictDocument};
+use crate::outcome::{CommandOutcome, ResultDocument};
 use crate::render::style::Style;
-use crate::render::table::{evidence_of, item_details};
-use crate::run_dir::{VERDICT, read_json};
+use crate::render::table::{item_details, render_evidence};
+use crate::run_dir::{VERDICT_FILE, read_json};
 
 const STYLE: Style = Style {
     colour: false,
     width: 100,
 };
-/// Maximum number of failing runs of a campaign that are opened for their evidence.
-const MAX_OPENED: usize = 20;
+/// The maximum number of failed campaign runs whose verdict files are read for evidence.
+const MAX_LOADED_RUNS: usize = 20;
 
-/// See the module.
+/// A command's outcome as a flat list of test cases, from which the export formats are rendered.
 #[derive(Debug, Clone, Default)]
-pub struct Report {
-    /// The workload, suite or campaign.
+pub struct TestReport {
+    /// The name of the workload, suite or campaign.
     pub name: String,
-    /// The verdict.
+    /// The overall verdict.
     pub verdict: Verdict,
-    /// Why, in a sentence.
+    /// A one-sentence explanation of the verdict.
     pub summary: String,
-    /// Its cases.
-    pub cases: Vec<Case>,
-    /// For a class: the ids of the items.
-    pub(super) parts: Option<Vec<String>>,
+    /// The test cases.
+    pub cases: Vec<ReportCase>,
+    /// The IDs of the suite's items. Set only for a class.
+    pub(super) item_ids: Option<Vec<String>>,
 }
 
-/// A row of a report.
+/// One test case of a report.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Case {
-    /// Its name, unique in the report.
+pub struct ReportCase {
+    /// The name of the case, unique within the report.
     pub name: String,
-    /// Its verdict.
+    /// The verdict for this case.
     pub verdict: Verdict,
-    /// Its points; 1 or 0 where there is no suite.
+    /// The points earned. Outside a suite, this is 1 for a pass and 0 otherwise.
     pub points: u32,
-    /// What it is worth.
+    /// The maximum number of points.
     pub max_points: u32,
-    /// How long it took.
+    /// The time taken, in seconds.
     pub time_s: f64,
-    /// One sentence.
+    /// A one-sentence description of the result.
     pub note: String,
-    /// The command that repeats its failure.
+    /// The command that reproduces the failure.
     pub replay: String,
-    /// Whether it failed, and passed when it was run again.
+    /// Whether a run failed but passed when it was retried.
     pub flaky: bool,
     /// The evidence, as lines of text.
     #[serde(skip)]
     pub(crate) details: String,
     #[serde(skip)]
-    pub(super) witness: Vec<QuotedMessage>,
+    pub(super) witness: Vec<EvidenceMessage>,
     #[serde(skip)]
     pub(super) visibility: Option<String>,
-    /// For a submission: the points of each item.
+    /// The points earned for each item. Set only for a submission.
     #[serde(skip)]
     pub(super) parts: Vec<u32>,
 }
 
-impl Case {
+impl ReportCase {
     fn new(name: &str, verdict: Verdict, note: &str) -> Self {
         let (name, note, points) = (
             name.to_owned(),
@@ -81,8 +81,9 @@ impl Case {
         }
     }
 
-    /// With the evidence of its own check in a run, or else of the check at fault.
-    fn shown_by(mut self, run: Option<&VerdictDocument>) -> Self {
+    /// Attaches the evidence and replay command from `run` if this case did not pass. Uses the
+    /// check with the same name as the case, or else the run's primary failure.
+    fn with_evidence(mut self, run: Option<&VerdictDocument>) -> Self {
         let Some(run) = run.filter(|_| self.verdict != Verdict::Valid) else {
             return self;
         };
@@ -90,7 +91,7 @@ impl Case {
             .failed_checks()
             .into_iter()
             .find(|check| check.name == self.name);
-        if let Some(check) = own.or(VerdictDocument::at_fault(&run.checks)) {
+        if let Some(check) = own.or(VerdictDocument::primary_failure(&run.checks)) {
             let ids = check
                 .anomalies
                 .first()
@@ -99,10 +100,10 @@ impl Case {
                 .evidence
                 .messages
                 .iter()
-                .filter(|one| ids.contains(&one.id))
+                .filter(|message| ids.contains(&message.id))
                 .cloned()
                 .collect();
-            self.details = evidence_of(check, &run.evidence, STYLE);
+            self.details = render_evidence(check, &run.evidence, STYLE);
         }
         Self {
             replay: run.replay.clone(),
@@ -110,7 +111,7 @@ impl Case {
         }
     }
 
-    fn of_item(item: &ItemResult) -> Self {
+    fn from_item(item: &ItemResult) -> Self {
         let note = if item.note.is_empty() {
             &item.title
         } else {
@@ -122,116 +123,140 @@ impl Case {
             time_s: item.time_s,
             visibility: item.visibility.clone(),
             details: item_details(item, STYLE),
-            ..Self::new(&item.id, item.verdict, note).shown_by(item.failed_run())
+            ..Self::new(&item.id, item.verdict, note).with_evidence(item.failed_run())
         }
     }
 }
 
-impl Report {
-    /// The report of an outcome. For a campaign it reads the verdicts of some failing runs.
+impl TestReport {
+    /// Converts an outcome to a report. For a campaign, reads the verdict files of some failed runs
+    /// from disk.
     #[must_use]
-    pub fn of(outcome: &Outcome) -> Self {
+    pub fn from_outcome(outcome: &CommandOutcome) -> Self {
         let mut report = match &outcome.document {
-            Document::Run(run) => Self::of_run(run),
-            Document::Grade(grade) => Self::of_grade(grade),
-            Document::Class(class) => Self::of_class(class),
-            Document::Campaign(campaign, records) => {
-                Self::of_campaign(campaign, records, CampaignDir(&outcome.dir))
+            ResultDocument::Run(run) => Self::from_run(run),
+            ResultDocument::Grade(grade) => Self::from_grade(grade),
+            ResultDocument::Class(class) => Self::from_class(class),
+            ResultDocument::Campaign(campaign, records) => {
+                Self::from_campaign(campaign, records, CampaignDir(&outcome.dir))
             }
         };
-        // Consumers look at cases, so what was stopped or is void must not seem to have passed.
+        // Consumers look only at the cases, so add one to keep an interrupted or void result from
+        // appearing to pass.
         if Verdict::merge(report.cases.iter().map(|case| case.verdict)) != report.verdict {
             report
                 .cases
-                .push(Case::new("complete", report.verdict, &report.summary));
+                .push(ReportCase::new("complete", report.verdict, &report.summary));
         }
         report
     }
 
-    /// The points of all cases, and what they are worth.
+    /// Returns the total points earned and the total maximum, in that order.
     #[must_use]
     pub fn points(&self) -> [u64; 2] {
-        let sum = |of: fn(&Case) -> u32| self.cases.iter().map(|case| u64::from(of(case))).sum();
+        let sum = |field: fn(&ReportCase) -> u32| {
+            self.cases.iter().map(|case| u64::from(field(case))).sum()
+        };
         [sum(|case| case.points), sum(|case| case.max_points)]
     }
 
-    fn new(name: &str, verdict: Verdict, summary: &str, cases: impl Iterator<Item = Case>) -> Self {
+    fn new(
+        name: &str,
+        verdict: Verdict,
+        summary: &str,
+        cases: impl Iterator<Item = ReportCase>,
+    ) -> Self {
         Self {
             name: name.to_owned(),
             verdict,
             summary: summary.to_owned(),
             cases: cases.collect(),
-            parts: None,
+            item_ids: None,
         }
     }
 
-    fn of_run(run: &VerdictDocument) -> Self {
-        let cases = run.checks.iter().map(|check| Case {
+    fn from_run(run: &VerdictDocument) -> Self {
+        let cases = run.checks.iter().map(|check| ReportCase {
             time_s: run.stats.wall_s / run.checks.len() as f64,
-            ..Case::new(&check.name, check.verdict, &check.summary).shown_by(Some(run))
+            ..ReportCase::new(&check.name, check.verdict, &check.summary).with_evidence(Some(run))
         });
         Self::new(&run.workload, run.verdict, &run.summary, cases)
     }
 
-    /// The report of a grading.
+    /// Converts a grade to a report with one case per item.
     #[must_use]
-    pub fn of_grade(grade: &GradeDocument) -> Self {
+    pub fn from_grade(grade: &GradeDocument) -> Self {
         let summary = format!("{} of {} points.", grade.points, grade.max_points);
         Self::new(
             &grade.suite,
             grade.verdict,
             &summary,
-            grade.items.iter().map(Case::of_item),
+            grade.items.iter().map(ReportCase::from_item),
         )
     }
 
-    fn of_class(class: &ClassDocument) -> Self {
-        let cases = class.submissions.iter().map(|one| Case {
-            points: one.grade.points,
-            max_points: one.grade.max_points,
-            time_s: one.grade.items.iter().map(|item| item.time_s).sum(),
-            parts: one.grade.items.iter().map(|item| item.points).collect(),
-            ..Case::new(&one.name, one.grade.verdict, &one.first_failure())
-                .shown_by(one.grade.items.iter().find_map(ItemResult::failed_run))
+    fn from_class(class: &ClassDocument) -> Self {
+        let cases = class.submissions.iter().map(|submission| ReportCase {
+            points: submission.grade.points,
+            max_points: submission.grade.max_points,
+            time_s: submission.grade.items.iter().map(|item| item.time_s).sum(),
+            parts: submission
+                .grade
+                .items
+                .iter()
+                .map(|item| item.points)
+                .collect(),
+            ..ReportCase::new(
+                &submission.name,
+                submission.grade.verdict,
+                &submission.first_failure(),
+            )
+            .with_evidence(
+                submission
+                    .grade
+                    .items
+                    .iter()
+                    .find_map(ItemResult::failed_run),
+            )
         });
         let parts = Some(class.item_ids().map(str::to_owned).collect());
         Self {
-            parts,
+            item_ids: parts,
             ..Self::new(&class.suite, class.verdict(), &class.summary(), cases)
         }
     }
 
-    fn of_campaign(campaign: &CampaignDocument, records: &Records, dir: CampaignDir<'_>) -> Self {
+    fn from_campaign(campaign: &CampaignDocument, records: &Records, dir: CampaignDir<'_>) -> Self {
         let (mut opened, mut numbered) = (0, records.manifest.cells.iter().enumerate());
-        let case = |one: &CellResult| {
-            let first = one.failures.first();
+        let case = |result: &CellResult| {
+            let first = result.failures.first();
             opened += usize::from(first.is_some());
-            let path = first.map(|first| dir.run(&first.id));
+            let path = first.map(|first| dir.run_path(&first.id));
             let run = path
                 .as_ref()
-                .filter(|_| opened <= MAX_OPENED)
-                .and_then(|path| read_json(&path.join(VERDICT)).ok());
+                .filter(|_| opened <= MAX_LOADED_RUNS)
+                .and_then(|path| read_json(&path.join(VERDICT_FILE)).ok());
             let runs = numbered
-                .find(|(_, cell)| **cell == one.cell)
-                .map(|(number, _)| records.of_cell(number));
+                .find(|(_, cell)| **cell == result.cell)
+                .map(|(number, _)| records.cell_runs(number));
             let note = format!(
                 "{} of {} runs failed: {}",
-                one.invalid,
-                one.runs,
-                one.note()
+                result.invalid,
+                result.runs,
+                result.note()
             );
             let verdict = if campaign.void {
                 Verdict::Unknown
             } else {
-                one.verdict
+                result.verdict
             };
             let note = if campaign.void {
                 &campaign.summary
             } else {
                 note.trim_end_matches(": ")
             };
-            Case {
-                flaky: one.flaky > 0,
+            ReportCase {
+                flaky: result.flaky > 0,
                 time_s: runs
                     .into_iter()
                     .flatten()
@@ -241,12 +266,12 @@ impl Report {
                 replay: path
                     .map(|path| format!("splitbrain replay {}", path.display()))
                     .unwrap_or_default(),
-                ..Case::new(
-                    &format!("{}: {}", one.cell.program, one.cell.label()),
+                ..ReportCase::new(
+                    &format!("{}: {}", result.cell.program, result.cell.label()),
                     verdict,
                     note,
                 )
-                .shown_by(run.as_ref())
+                .with_evidence(run.as_ref())
             }
         };
         Self::new(

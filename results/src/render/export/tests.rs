@@ -1,21 +1,22 @@
-//! Each format against the rules of its consumer, with texts of a hostile program.
+//! Tests each format against its consumer's rules, using hostile program output.
 
 use checker::Verdict;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::document::sample;
-use crate::outcome::{Document, Outcome};
+use crate::outcome::{CommandOutcome, ResultDocument};
 
 const HOSTILE: &str = "=1,\"x\" # SKIP | <img>\n  ::error::x\r##[error]```\nok 9 %0A";
 
-fn hostile(count: usize) -> Report {
-    let mut report = Report::of(&Outcome::of_run(&sample::invalid()));
+fn hostile_report(count: usize) -> TestReport {
+    let mut report =
+        TestReport::from_outcome(&CommandOutcome::from_run(&sample::invalid_verdict()));
     let mut case = report
         .cases
         .iter()
         .find(|case| !case.witness.is_empty())
-        .expect("evidence")
+        .expect("a case has evidence")
         .clone();
     [case.name, case.note, case.details, case.witness[0].body] = [HOSTILE; 4].map(String::from);
     report.cases = vec![case; count];
@@ -29,12 +30,12 @@ fn assert_valid(text: &str, schema: &Value) -> Value {
 }
 
 #[test]
-fn gradescope_gets_scores_and_visibilities() {
+fn gradescope_report_has_scores_and_visibility() {
     let mut grade = sample::grade();
     grade.items[0].visibility = Some("after_due_date".to_owned());
-    let report = Report::of(&Outcome {
+    let report = TestReport::from_outcome(&CommandOutcome {
         dir: "".into(),
-        document: Document::Grade(grade.clone()),
+        document: ResultDocument::Grade(grade.clone()),
     });
     let test = json!({"additionalProperties": false, "required": ["score", "max_score"], "properties": {
         "score": {"type": "number"}, "max_score": {"type": "number"}, "status": {"enum": ["passed", "failed"]},
@@ -57,8 +58,8 @@ fn gradescope_gets_scores_and_visibilities() {
 }
 
 #[test]
-fn ctrf_has_what_it_requires_and_a_stopped_run_has_not_passed() {
-    let mut run = sample::valid();
+fn ctrf_is_valid_and_reports_incomplete_run() {
+    let mut run = sample::valid_verdict();
     run.verdict = Verdict::Unknown;
     let counts = [
         "tests", "passed", "failed", "skipped", "pending", "other", "start", "stop",
@@ -73,28 +74,28 @@ fn ctrf_has_what_it_requires_and_a_stopped_run_has_not_passed() {
         },
     }}});
     let document = assert_valid(
-        &Report::of(&Outcome::of_run(&run)).to_ctrf(1 << 40),
+        &TestReport::from_outcome(&CommandOutcome::from_run(&run)).to_ctrf(1 << 40),
         &schema,
     );
     assert_eq!(document["results"]["summary"]["other"], 1);
 }
 
 #[test]
-fn a_program_cannot_write_commands_of_a_workflow() {
-    let annotations = hostile(30).to_annotations();
+fn program_output_cannot_inject_workflow_commands() {
+    let annotations = hostile_report(30).to_annotations();
     let lines: Vec<&str> = annotations.split_terminator(['\n', '\r']).collect();
     assert_eq!(lines.len(), 10);
     let (title, message) = lines[0]
         .trim_start_matches("::error title=")
         .split_once("::")
-        .expect("a command");
+        .expect("the line is a workflow command");
     assert!(title.ends_with("%250A") && !title.contains([':', ',']) && message.starts_with("=1"));
-    let defused = without_commands(HOSTILE);
+    let escaped = escape_workflow_commands(HOSTILE);
     assert!(
-        !defused.contains("##[") && !defused.contains("  ::"),
-        "{defused}"
+        !escaped.contains("##[") && !escaped.contains("  ::"),
+        "{escaped}"
     );
-    let json = without_commands(&json!([HOSTILE]).to_string());
+    let json = escape_workflow_commands(&json!([HOSTILE]).to_string());
     assert!(!json.contains("##["));
     assert_eq!(
         serde_json::from_str::<Value>(&json).ok(),
@@ -103,8 +104,8 @@ fn a_program_cannot_write_commands_of_a_workflow() {
 }
 
 #[test]
-fn tap_and_csv_keep_their_rows() {
-    let tap = hostile(2).to_tap();
+fn tap_and_csv_escape_hostile_text() {
+    let tap = hostile_report(2).to_tap();
     let points: Vec<&str> = tap
         .lines()
         .skip(2)
@@ -115,17 +116,17 @@ fn tap_and_csv_keep_their_rows() {
         points[1].starts_with(r#"not ok 2 - =1,"x" \# SKIP"#),
         "{tap}"
     );
-    let rows: Result<Vec<_>, _> = csv::Reader::from_reader(&hostile(2).to_csv()[..])
+    let rows: Result<Vec<_>, _> = csv::Reader::from_reader(&hostile_report(2).to_csv()[..])
         .records()
         .collect();
-    let rows = rows.expect("rows of one length");
+    let rows = rows.expect("all rows have the same length");
     assert!(rows.len() == 2 && rows[0][0].starts_with("'=1,\"x\""));
 }
 
 #[test]
-fn markdown_stays_within_its_limit_and_its_blocks() {
-    assert!(hostile(20_000).to_markdown(1 << 20).len() <= 1 << 20);
-    let text = hostile(1).to_markdown(usize::MAX);
+fn markdown_is_escaped_and_size_limited() {
+    assert!(hostile_report(20_000).to_markdown(1 << 20).len() <= 1 << 20);
+    let text = hostile_report(1).to_markdown(usize::MAX);
     let markup: String = text
         .lines()
         .filter(|line| !line.starts_with("    "))
@@ -135,6 +136,7 @@ fn markdown_stays_within_its_limit_and_its_blocks() {
         "{text}"
     );
     insta::assert_snapshot!(
-        Report::of(&Outcome::of_run(&sample::invalid())).to_markdown(usize::MAX)
+        TestReport::from_outcome(&CommandOutcome::from_run(&sample::invalid_verdict()))
+            .to_markdown(usize::MAX)
     );
 }

@@ -1,26 +1,28 @@
-//! TAP, CSV and Markdown. Names and notes come from programs, so each format escapes them.
+//! TAP, CSV and Markdown. Names and notes can contain program output, so each format escapes them.
 
 use checker::Verdict;
 use serde_json::json;
 
-use super::report::{Case, Report};
-use crate::document::QuotedMessage;
-use crate::quote::{shorten, visible};
+use super::report::{ReportCase, TestReport};
+use crate::document::EvidenceMessage;
+use crate::quote::{escape_control, truncate_middle};
 
-/// Maximum number of failures whose evidence is shown in Markdown, and of messages in a diagram.
-const MAX_SHOWN: usize = 10;
-const MAX_ARROWS: usize = 24;
+/// The maximum number of failures whose evidence is included in Markdown.
+const MAX_DETAILED_FAILURES: usize = 10;
+/// The maximum number of messages in a sequence diagram.
+const MAX_DIAGRAM_MESSAGES: usize = 24;
 
-impl Report {
-    /// In the Test Anything Protocol, version 13, which readers of version 14 take as well.
+impl TestReport {
+    /// Renders the report in version 13 of the Test Anything Protocol, which version 14 consumers
+    /// also accept.
     #[must_use]
     pub fn to_tap(&self) -> String {
         let mut text = format!("TAP version 13\n1..{}\n", self.cases.len());
         for (number, case) in (1..).zip(&self.cases) {
-            let name = visible(&case.name)
+            let name = escape_control(&case.name)
                 .replace('\\', "\\\\")
                 .replace('#', "\\#");
-            let [note, replay] = [&case.note, &case.replay].map(|text| json!(visible(text)));
+            let [note, replay] = [&case.note, &case.replay].map(|text| json!(escape_control(text)));
             text += &match case.verdict {
                 Verdict::Valid => format!("ok {number} - {name}\n"),
                 verdict => format!(
@@ -31,24 +33,25 @@ impl Report {
         text
     }
 
-    /// A row for each case; for a class, with a column for each item.
+    /// Renders the report as CSV with one row per case. For a class, there is also one column per
+    /// item.
     #[must_use]
     pub fn to_csv(&self) -> Vec<u8> {
         let mut writer = csv::Writer::from_writer(Vec::new());
         let mut write = |first: [&str; 4], rest: Vec<String>| {
             let cells = first.into_iter().chain(rest.iter().map(String::as_str));
-            // Spreadsheets would run a cell that begins like a formula.
+            // Prevent CSV injection: spreadsheets evaluate a cell that starts like a formula.
             let cells =
                 cells.map(
                     |cell| match cell.trim_start().starts_with(['=', '+', '-', '@']) {
-                        true => format!("'{}", visible(cell)),
-                        false => visible(cell).into_owned(),
+                        true => format!("'{}", escape_control(cell)),
+                        false => escape_control(cell).into_owned(),
                     },
                 );
             // Writing to memory cannot fail.
             let _ = writer.write_record(cells);
         };
-        let name = if self.parts.is_some() {
+        let name = if self.item_ids.is_some() {
             "submission"
         } else {
             "name"
@@ -56,7 +59,7 @@ impl Report {
         write(
             [name, "points", "max_points", "verdict"],
             [
-                self.parts.clone().unwrap_or_default(),
+                self.item_ids.clone().unwrap_or_default(),
                 vec!["note".to_owned()],
             ]
             .concat(),
@@ -69,7 +72,7 @@ impl Report {
                     &case.name,
                     &case.points.to_string(),
                     &case.max_points.to_string(),
-                    case.verdict.word(),
+                    case.verdict.as_str(),
                 ],
                 rest,
             );
@@ -77,17 +80,18 @@ impl Report {
         writer.into_inner().unwrap_or_default()
     }
 
-    /// A table, and the first failures with a diagram of their messages, in at most this size.
+    /// Renders a Markdown table of the cases, followed by the first failures with sequence
+    /// diagrams. Truncates the output to at most `max_bytes`.
     #[must_use]
-    pub fn to_markdown(&self, most_bytes: usize) -> String {
-        const CUT: &str = "\nOutput truncated.\n\n";
-        let (name, summary) = (escaped(&self.name), escaped(&self.summary));
+    pub fn to_markdown(&self, max_bytes: usize) -> String {
+        const TRUNCATION_NOTICE: &str = "\nOutput truncated.\n\n";
+        let (name, summary) = (escape_markdown(&self.name), escape_markdown(&self.summary));
         let head = format!(
             "## {name}: {}\n\n{summary}\n\n| name | result | points | note |\n|---|---|--:|---|\n",
             self.verdict.label()
         );
         let rows = self.cases.iter().map(|case| {
-            let Case {
+            let ReportCase {
                 verdict,
                 points,
                 max_points,
@@ -95,20 +99,28 @@ impl Report {
             } = case;
             format!(
                 "| {} | {} | {points} / {max_points} | {} |\n",
-                escaped(&case.name),
+                escape_markdown(&case.name),
                 verdict.label(),
-                escaped(&case.note)
+                escape_markdown(&case.note)
             )
         });
         let failures = self
             .cases
             .iter()
             .filter(|case| !case.details.is_empty())
-            .take(MAX_SHOWN);
+            .take(MAX_DETAILED_FAILURES);
         let mut text = String::new();
-        for part in [head].into_iter().chain(rows).chain(failures.map(failure)) {
-            if text.len() + part.len() + CUT.len() > most_bytes {
-                return if text.is_empty() { text } else { text + CUT };
+        for part in [head]
+            .into_iter()
+            .chain(rows)
+            .chain(failures.map(failure_section))
+        {
+            if text.len() + part.len() + TRUNCATION_NOTICE.len() > max_bytes {
+                return if text.is_empty() {
+                    text
+                } else {
+                    text + TRUNCATION_NOTICE
+                };
             }
             text += &part;
         }
@@ -116,49 +128,51 @@ impl Report {
     }
 }
 
-/// One line in which nothing is markup.
-fn escaped(text: &str) -> String {
+/// Truncates `text` to a single line and escapes Markdown syntax.
+fn escape_markdown(text: &str) -> String {
     let mut line = String::new();
-    for c in shorten(text, 400).chars() {
+    for c in truncate_middle(text, 400).chars() {
         line.extend("\\`*_[]<>|~&#$@!".contains(c).then_some('\\'));
         line.push(c);
     }
     line
 }
 
-fn failure(case: &Case) -> String {
-    // Nothing ends a block that is code by its indentation.
+fn failure_section(case: &ReportCase) -> String {
+    // Use an indented code block, because its content cannot close it the way it could close a
+    // fence.
     let lines = case.details.lines().chain(["", &case.replay]);
     let code: String = lines
-        .map(|line| format!("    {}\n", visible(line)))
+        .map(|line| format!("    {}\n", escape_control(line)))
         .collect();
     format!(
         "\n### {}\n\n{}{code}",
-        escaped(&case.name),
-        diagram(&case.witness)
+        escape_markdown(&case.name),
+        sequence_diagram(&case.witness)
     )
 }
 
-/// A sequence diagram in Mermaid, in which everything but letters is written by its number.
-fn diagram(witness: &[QuotedMessage]) -> String {
-    let plain = |text: &str| -> String {
-        let letter = |c: char| {
+/// Renders messages as a Mermaid sequence diagram. Characters other than ASCII letters, digits and
+/// spaces become numeric entities.
+fn sequence_diagram(witness: &[EvidenceMessage]) -> String {
+    let escape = |text: &str| -> String {
+        let escape_char = |c: char| {
             if c.is_ascii_alphanumeric() || c == ' ' {
                 c.to_string()
             } else {
                 format!("#{};", u32::from(c))
             }
         };
-        shorten(text, 70).chars().map(letter).collect()
+        truncate_middle(text, 70).chars().map(escape_char).collect()
     };
     let (mut names, mut head, mut arrows) = (Vec::new(), String::new(), String::new());
-    for message in &witness[witness.len().saturating_sub(MAX_ARROWS)..] {
+    for message in &witness[witness.len().saturating_sub(MAX_DIAGRAM_MESSAGES)..] {
         let [src, dest] = [&message.src, &message.dest].map(|name| {
             names
                 .iter()
                 .position(|known| *known == name)
                 .unwrap_or_else(|| {
-                    head += &format!("  participant p{} as {}\n", names.len(), plain(name));
+                    head += &format!("  participant p{} as {}\n", names.len(), escape(name));
                     names.push(name);
                     names.len() - 1
                 })
@@ -168,7 +182,7 @@ fn diagram(witness: &[QuotedMessage]) -> String {
         } else {
             "->>"
         };
-        arrows += &format!("  p{src}{arrow}p{dest}: {}\n", plain(&message.body));
+        arrows += &format!("  p{src}{arrow}p{dest}: {}\n", escape(&message.body));
     }
     match witness {
         [] => String::new(),

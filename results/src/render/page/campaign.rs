@@ -1,4 +1,5 @@
-//! The page of a campaign. Its size depends on the number of cells, not of runs.
+//! The HTML report of a campaign. Its size depends on the number of cells, not on the number of
+//! runs.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,39 +7,40 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::Verdict;
 use maud::{Markup, html};
 
-use super::frame::{Links, badge, coded, headline, page, table};
-use crate::campaign::{CampaignDocument, CellResult, RUNS, Records};
-use crate::render::text::counted;
+use super::frame::{LinkBase, badge, headline, page, render_code_spans, table};
+use crate::campaign::{CampaignDocument, CellResult, RUNS_DIR, Records};
+use crate::render::text::pluralize;
 
-/// Number of the slowest runs, and of the flakiest cells.
-const TOP: usize = 5;
+/// The number of rows in the tables of slowest runs and flakiest cells.
+const MAX_RANKED_ROWS: usize = 5;
 
-/// The page of a campaign; `previous` is the one before it.
+/// Renders the HTML report of a campaign. If `previous` is given, also lists the failures that are
+/// new since then.
 #[must_use]
 pub fn campaign_page(
     campaign: &CampaignDocument,
     records: &Records,
     previous: Option<&CampaignDocument>,
-    links: &Links,
+    links: &LinkBase,
 ) -> String {
     let programs: BTreeSet<&String> = campaign.cells.iter().map(|one| &one.cell.program).collect();
     let about = [
         campaign.name.clone(),
-        counted(programs.len() as u64, "program"),
+        pluralize(programs.len() as u64, "program"),
     ];
     let cells = campaign.cells.iter().map(|one| {
         html! {
-            (named(one))
+            (cell_columns(one))
             td { (badge(one.verdict)) }
             td.number { (one.invalid) " / " (one.runs) }
             td.wide {
                 (one.note())
                 @for failure in &one.failures {
                     div.soft {
-                        a href=(links.to(format!("{RUNS}/{}", failure.id))) {
+                        a href=(links.report_url(format!("{RUNS_DIR}/{}", failure.id))) {
                             "seed " (crate::seed::display(&failure.seed))
                         }
-                        " " (coded(&failure.summary))
+                        " " (render_code_spans(&failure.summary))
                     }
                 }
             }
@@ -55,10 +57,10 @@ pub fn campaign_page(
     let body = html! {
         div.text {
             (headline(&about, campaign.verdict, &campaign.summary))
-            @if let Some(previous) = previous { (news(campaign, previous, links)) }
-            (matrix(records))
+            @if let Some(previous) = previous { (new_failures(campaign, previous, links)) }
+            (fault_matrix(records))
             (table("Programs", &["program", "workload", "result", "failed", "first failures"], cells))
-            (extremes(campaign, records))
+            (flaky_and_slow_tables(campaign, records))
             (table("Self-checks", &["program", "workload", "expected", "as expected"], controls))
         }
     };
@@ -68,14 +70,14 @@ pub fn campaign_page(
     )
 }
 
-fn named(one: &CellResult) -> Markup {
+fn cell_columns(one: &CellResult) -> Markup {
     html! { th scope="row" { (one.cell.program) } td { (one.cell.label()) } }
 }
 
-/// Workloads by faults: how many of the runs failed in which a fault was on.
-fn matrix(records: &Records) -> Markup {
+/// Renders a table of failure rates by workload and enabled fault.
+fn fault_matrix(records: &Records) -> Markup {
     let mut counts: BTreeMap<&str, BTreeMap<&str, [u32; 2]>> = BTreeMap::new();
-    for (cell, run) in records.counted() {
+    for (cell, run) in records.non_control_runs() {
         let row = counts.entry(&cell.workload).or_default();
         for fault in run
             .faults
@@ -111,7 +113,11 @@ fn matrix(records: &Records) -> Markup {
     table("Failure rate by fault", &head, rows)
 }
 
-fn news(campaign: &CampaignDocument, previous: &CampaignDocument, links: &Links) -> Markup {
+fn new_failures(
+    campaign: &CampaignDocument,
+    previous: &CampaignDocument,
+    links: &LinkBase,
+) -> Markup {
     let key = |one: &CellResult, cause: &str| {
         (one.cell.program.clone(), one.cell.label(), cause.to_owned())
     };
@@ -132,8 +138,8 @@ fn news(campaign: &CampaignDocument, previous: &CampaignDocument, links: &Links)
         .filter(|(one, failure)| !known.contains(&key(one, &failure.cause)))
         .map(|(one, failure)| {
             html! {
-                (named(one))
-                td { a href=(links.to(format!("{RUNS}/{}", failure.id))) { (failure.cause) } }
+                (cell_columns(one))
+                td { a href=(links.report_url(format!("{RUNS_DIR}/{}", failure.id))) { (failure.cause) } }
             }
         });
     match rows.clone().next() {
@@ -146,17 +152,17 @@ fn news(campaign: &CampaignDocument, previous: &CampaignDocument, links: &Links)
     }
 }
 
-fn extremes(campaign: &CampaignDocument, records: &Records) -> Markup {
+fn flaky_and_slow_tables(campaign: &CampaignDocument, records: &Records) -> Markup {
     let mut flaky: Vec<&CellResult> = campaign.cells.iter().filter(|one| one.flaky > 0).collect();
     flaky.sort_by_key(|one| Reverse(1000 * one.flaky / one.runs));
-    let flaky = flaky.iter().take(TOP).map(|one| {
+    let flaky = flaky.iter().take(MAX_RANKED_ROWS).map(|one| {
         html! {
-            (named(one)) td.number { (one.flaky) " of " (one.invalid) }
+            (cell_columns(one)) td.number { (one.flaky) " of " (one.invalid) }
         }
     });
-    let mut slow: Vec<_> = records.counted().collect();
+    let mut slow: Vec<_> = records.non_control_runs().collect();
     slow.sort_by_key(|(_, run)| Reverse(run.wall_ms));
-    let slow = slow.iter().take(TOP).map(|(cell, run)| {
+    let slow = slow.iter().take(MAX_RANKED_ROWS).map(|(cell, run)| {
         html! {
             th scope="row" { (cell.program) }
             td { (cell.label()) }

@@ -1,5 +1,6 @@
-//! A trace for the script: a line of JSON in columns, then a line per body, gzipped, in base64.
-//! Numbers that grow are differences, which is what makes it small.
+//! Encodes a trace for the viewer script. The format is one line of columnar JSON followed by one
+//! line per message body, compressed with gzip and encoded as base64. Increasing numbers are
+//! delta-encoded, so they compress well.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -11,23 +12,23 @@ use serde::Serialize;
 
 use crate::trace::{Op, Trace};
 
-/// A JSON object that is being written.
-struct Columns(Vec<u8>);
+/// A writer that builds a JSON object one column at a time.
+struct ColumnWriter(Vec<u8>);
 
-impl Columns {
-    fn put(&mut self, name: &str, value: &impl Serialize) {
+impl ColumnWriter {
+    fn write_field(&mut self, name: &str, value: &impl Serialize) {
         self.0.extend(format!(",\"{name}\":").as_bytes());
         // Writing to memory cannot fail.
         let _ = serde_json::to_writer(&mut self.0, value);
     }
 
-    fn plain<T: Serialize>(&mut self, name: &str, values: impl Iterator<Item = T>) {
-        self.put(name, &values.collect::<Vec<T>>());
+    fn write_plain<T: Serialize>(&mut self, name: &str, values: impl Iterator<Item = T>) {
+        self.write_field(name, &values.collect::<Vec<T>>());
     }
 
-    fn differences(&mut self, name: &str, values: impl Iterator<Item = u64>) {
+    fn write_deltas(&mut self, name: &str, values: impl Iterator<Item = u64>) {
         let mut last = 0;
-        self.plain(
+        self.write_plain(
             name,
             values.map(|value| {
                 value
@@ -37,64 +38,65 @@ impl Columns {
         );
     }
 
-    /// The different texts, and the number of each value among them.
-    fn dictionary<'a>(&mut self, name: &str, values: impl Iterator<Item = &'a String>) {
-        let (mut texts, mut numbers) = (Vec::new(), BTreeMap::new());
+    /// Writes a dictionary-encoded column: the distinct strings, then each value's index among
+    /// them.
+    fn write_dictionary<'a>(&mut self, name: &str, values: impl Iterator<Item = &'a String>) {
+        let (mut strings, mut indexes) = (Vec::new(), BTreeMap::new());
         let values = values.map(|text| {
-            *numbers.entry(text).or_insert_with(|| {
-                texts.push(text);
-                texts.len() - 1
+            *indexes.entry(text).or_insert_with(|| {
+                strings.push(text);
+                strings.len() - 1
             })
         });
         let values: Vec<usize> = values.collect();
-        self.put(name, &(texts, values));
+        self.write_field(name, &(strings, values));
     }
 }
 
-/// See the module, and `script/model.js` for the other side.
-pub(super) fn packed(trace: &Trace) -> String {
+/// Encodes `trace` as base64 of gzipped, columnar JSON. `script/model.js` contains the decoder.
+pub(super) fn encode_trace(trace: &Trace) -> String {
     let (messages, steps, ops) = (
         || trace.messages.iter(),
-        || trace.steps.iter(),
+        || trace.events.iter(),
         || trace.ops.iter(),
     );
-    let mut out = Columns(br#"{"version":1"#.to_vec());
-    out.put("names", &trace.names);
-    out.put("nodeCount", &trace.node_count);
-    out.put("faults", &trace.faults);
-    out.put("findings", &trace.findings);
-    out.put("logs", &trace.logs);
-    out.differences("id", messages().map(|one| one.id));
-    out.plain("src", messages().map(|one| one.src));
-    out.plain("dest", messages().map(|one| one.dest));
-    out.dictionary("kind", messages().map(|one| &one.kind));
-    out.differences("time", steps().map(|one| one.time_ns / 1000));
-    out.plain("event", steps().map(|one| one.event as u8));
-    out.differences("about", steps().map(|one| one.about as u64));
-    out.dictionary("why", steps().map(|one| &one.why));
-    out.differences("line", ops().map(|op| op.line));
-    out.differences(
+    let mut out = ColumnWriter(br#"{"version":1"#.to_vec());
+    out.write_field("names", &trace.names);
+    out.write_field("nodeCount", &trace.node_count);
+    out.write_field("faults", &trace.faults);
+    out.write_field("findings", &trace.findings);
+    out.write_field("logs", &trace.logs);
+    out.write_deltas("id", messages().map(|message| message.id));
+    out.write_plain("src", messages().map(|message| message.src));
+    out.write_plain("dest", messages().map(|message| message.dest));
+    out.write_dictionary("kind", messages().map(|message| &message.kind));
+    out.write_deltas("time", steps().map(|step| step.time_ns / 1000));
+    out.write_plain("event", steps().map(|step| step.event as u8));
+    out.write_deltas("about", steps().map(|step| step.subject as u64));
+    out.write_dictionary("why", steps().map(|step| &step.description));
+    out.write_deltas("line", ops().map(|op| op.line));
+    out.write_deltas(
         "endLine",
         ops().map(|op| op.end.map_or(0, |(line, _)| line)),
     );
-    out.plain("outcome", ops().map(|op| op.end.map(|(_, kind)| kind)));
-    out.differences("begin", ops().map(|op| op.times_ns[0] / 1000));
-    out.plain(
+    out.write_plain("outcome", ops().map(|op| op.end.map(|(_, kind)| kind)));
+    out.write_deltas("begin", ops().map(|op| op.times_ns[0] / 1000));
+    out.write_plain(
         "latency",
         ops().map(|op| op.times_ns[1].saturating_sub(op.times_ns[0]) / 1000),
     );
-    out.differences(
+    out.write_deltas(
         "request",
         ops().map(|op| op.messages[0].unwrap_or(u64::MAX)),
     );
-    out.differences(
+    out.write_deltas(
         "response",
         ops().map(|op| op.messages[1].unwrap_or(u64::MAX)),
     );
-    out.dictionary("process", ops().map(|op| &op.process));
-    out.dictionary("key", ops().map(|op| &op.key));
-    out.plain("text", ops().map(Op::text));
-    out.plain("order", ops().map(|op| op.order));
+    out.write_dictionary("process", ops().map(|op| &op.process));
+    out.write_dictionary("key", ops().map(|op| &op.key));
+    out.write_plain("text", ops().map(Op::describe));
+    out.write_plain("order", ops().map(|op| op.order));
     out.0.push(b'}');
     for message in messages() {
         out.0.push(b'\n');

@@ -1,4 +1,4 @@
-//! What all pages share: the head, the verdict as a sentence, commands, tables and links.
+//! The elements that all pages share: the HTML skeleton, headline, commands, tables and links.
 
 use std::path::{Path, PathBuf};
 
@@ -6,32 +6,32 @@ use checker::Verdict;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::quote::{beginning, shorten};
-use crate::run_dir::REPORT;
+use crate::quote::{truncate_end, truncate_middle};
+use crate::run_dir::REPORT_FILE;
 
 const STYLE: &str = include_str!("page.css");
-/// A page loads nothing, whatever a program has written.
-const POLICY: &str =
+/// Blocks all external resources, even if program output manages to inject markup.
+const CONTENT_SECURITY_POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
-const IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC
+const PATH_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'/')
     .remove(b'.')
     .remove(b'-')
     .remove(b'_');
 
-/// The way from a page to the directory of the result that it shows.
+/// The path from a page to the directory of the result that it shows, used as the base of links.
 #[derive(Debug, Clone, Default)]
-pub struct Links(pub PathBuf);
+pub struct LinkBase(pub PathBuf);
 
-impl Links {
-    /// The address of the page of a directory below that one.
-    pub(super) fn to(&self, below: impl AsRef<Path>) -> String {
-        let path = self.0.join(below).join(REPORT);
-        utf8_percent_encode(&path.to_string_lossy(), IN_PATHS).to_string()
+impl LinkBase {
+    /// Returns the URL of the HTML report in `subdir` of the result directory.
+    pub(super) fn report_url(&self, subdir: impl AsRef<Path>) -> String {
+        let path = self.0.join(subdir).join(REPORT_FILE);
+        utf8_percent_encode(&path.to_string_lossy(), PATH_ENCODE_SET).to_string()
     }
 }
 
-/// A whole page.
+/// Wraps `body` in a complete HTML document.
 pub(super) fn page(title: &str, body: &Markup) -> String {
     let page = html! {
         (DOCTYPE)
@@ -39,7 +39,7 @@ pub(super) fn page(title: &str, body: &Markup) -> String {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
-                meta http-equiv="Content-Security-Policy" content=(POLICY);
+                meta http-equiv="Content-Security-Policy" content=(CONTENT_SECURITY_POLICY);
                 link rel="icon" href="data:,";
                 title { (title) }
                 style { (PreEscaped(STYLE)) }
@@ -50,33 +50,35 @@ pub(super) fn page(title: &str, body: &Markup) -> String {
     page.into_string()
 }
 
-/// What the page is about, and the verdict with its first sentence; further ones are smaller.
+/// Renders the page header: the facts in `about`, then the verdict with the first sentence of
+/// `text`. Further sentences are shown in smaller type.
 pub(super) fn headline(about: &[String], verdict: Verdict, text: &str) -> Markup {
     let (first, rest) = text.split_at(text.find(". ").map_or(text.len(), |at| at + 1));
-    // Such as "(48 more anomalies)".
+    // Keep a short suffix such as "(48 more anomalies)" in the heading.
     let is_count = rest.starts_with(" (") && rest.ends_with(')') && rest.len() < 40;
     html! {
-        p.about { @for fact in about { span { (shorten(fact, 160)) } " " } }
+        p.about { @for fact in about { span { (truncate_middle(fact, 160)) } " " } }
         h1.long[first.len() > 110] {
-            span class=(verdict.word()) { (verdict.label()) ": " }
-            (coded(&beginning(first, 300)))
+            span class=(verdict.as_str()) { (verdict.label()) ": " }
+            (render_code_spans(&truncate_end(first, 300)))
             @if is_count { span.soft { (rest) } }
         }
-        @if !rest.is_empty() && !is_count { p.soft { (coded(&beginning(rest, 400))) } }
+        @if !rest.is_empty() && !is_count { p.soft { (render_code_spans(&truncate_end(rest, 400))) } }
     }
 }
 
-/// A command; one click selects all of it.
-pub(super) fn command(text: &str) -> Markup {
+/// Renders a shell command that a single click selects in full.
+pub(super) fn command_block(text: &str) -> Markup {
     html! { @if !text.is_empty() { p.command { code { (text) } } } }
 }
 
-/// A verdict as a sign and a word, so that colour is not its only mark.
+/// Renders a verdict as a symbol and a label, so that it is recognizable without colour.
 pub(super) fn badge(verdict: Verdict) -> Markup {
-    html! { span class={ "badge " (verdict.word()) } { (verdict.label()) } }
+    html! { span class={ "badge " (verdict.as_str()) } { (verdict.label()) } }
 }
 
-/// A table under a heading; it scrolls by itself on a narrow screen.
+/// Renders a table with a heading, or nothing if there are no rows. The table scrolls horizontally
+/// on a narrow screen.
 pub(super) fn table<S: AsRef<str>>(
     title: &str,
     head: &[S],
@@ -96,8 +98,8 @@ pub(super) fn table<S: AsRef<str>>(
     }
 }
 
-/// A text in which code stands between backticks.
-pub(super) fn coded(text: &str) -> Markup {
+/// Renders `text`, converting spans between backticks to `<code>` elements.
+pub(super) fn render_code_spans(text: &str) -> Markup {
     html! {
         @for (n, part) in text.split('`').enumerate() {
             @if n % 2 == 1 { code { (part) } } @else { (part) }

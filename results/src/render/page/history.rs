@@ -1,125 +1,129 @@
-//! The HTML report on a recorded history.
+//! The HTML report for a recorded history.
 
 use checker::Verdict;
 use maud::{Markup, html};
 
-use super::frame::{badge, coded, headline, page};
-use super::viewer::viewer;
+use super::frame::{badge, headline, page, render_code_spans};
+use super::viewer::render_viewer;
 use crate::document::CheckDocument;
 use crate::document::check::Violation;
-use crate::quote::shorten;
+use crate::quote::truncate_middle;
 use crate::render::sentences::{
-    LEVEL_COLUMNS, clipped, coverage, explain_commands, finding, level_rows, of_key, operation,
-    staleness, steps, strongest, undecided,
+    LEVEL_COLUMNS, describe_coverage, describe_operation, describe_staleness,
+    describe_strongest_levels, describe_undecided, explain_commands, explanation_steps,
+    headline_text, key_suffix, level_rows, truncate_message,
 };
-use crate::render::text::counted;
-use crate::render::timeline::svg;
+use crate::render::text::pluralize;
+use crate::render::timeline::render_svg;
 use crate::trace::Trace;
 
-/// Maximum number of violations shown, one per object, and of undecided objects.
-const MAX_SHOWN: usize = 3;
-/// Size of a page in bytes above which it shows only one violation.
-const MAX_BYTES: usize = 150_000;
+/// The maximum number of violations to show, and likewise of undecided objects.
+const MAX_OBJECTS: usize = 3;
+/// The size of the explanation above which only one violation is shown.
+const MAX_EXPLANATION_BYTES: usize = 150_000;
 /// Maximum number of operations listed per violation.
 const MAX_OPS: usize = 24;
 /// Maximum length of the file name in the title, in characters.
-const MAX_CHARS: usize = 160;
+const MAX_TITLE_CHARS: usize = 160;
 
-/// The page of a history: the viewer of its operations, and each violation in steps. The text has
-/// at most 200 kB, however long the history or its values are.
+/// Renders the HTML report for a history, with a step-by-step explanation of the violations and, if
+/// `trace` is given, the interactive viewer. Apart from the viewer, the page is at most 200 kB
+/// regardless of the size of the history or its values.
 #[must_use]
 pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
-    // An escaped quote takes six bytes, and a text may consist of nothing else.
-    let whole = Some(explanation(check, MAX_SHOWN)).filter(|text| text.0.len() <= MAX_BYTES);
+    // Limit the size after escaping, which can expand a string sixfold (`"` becomes `&quot;`).
+    let full = Some(render_explanation(check, MAX_OBJECTS))
+        .filter(|text| text.0.len() <= MAX_EXPLANATION_BYTES);
     let about = [
         check.file.clone(),
         format!("model: {}", check.model),
-        counted(check.operations, "operation"),
-        counted(check.objects, "object"),
+        pluralize(check.operations, "operation"),
+        pluralize(check.objects, "object"),
     ];
     let body = html! {
-        header.text { (headline(&about, check.verdict, &finding(check).0)) }
-        @if let Some(trace) = trace { (viewer(trace)) }
-        div.text { (whole.unwrap_or_else(|| explanation(check, 1))) }
+        header.text { (headline(&about, check.verdict, &headline_text(check).0)) }
+        @if let Some(trace) = trace { (render_viewer(trace)) }
+        div.text { (full.unwrap_or_else(|| render_explanation(check, 1))) }
     };
     page(
         &format!(
             "{}: {}",
             check.verdict.label(),
-            shorten(&check.file, MAX_CHARS)
+            truncate_middle(&check.file, MAX_TITLE_CHARS)
         ),
         &body,
     )
 }
 
-/// At most this number of violations, and the levels.
-fn explanation(check: &CheckDocument, shown: usize) -> Markup {
-    let more = check.violations.len().saturating_sub(shown);
+/// Renders at most `limit` violations, followed by the undecided objects and the consistency
+/// levels.
+fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
+    let more = check.violations.len().saturating_sub(limit);
     let shown = &check.violations[..check.violations.len() - more];
-    let (_, is_summed_up) = finding(check);
+    let (_, headline_is_summary) = headline_text(check);
     html! {
-        @if !is_summed_up { p { (check.summary) } }
+        @if !headline_is_summary { p { (check.summary) } }
         @if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
-            p { "Only part of the file was checked: " (coded(&clipped(error))) }
+            p { "Only part of the file was checked: " (render_code_spans(&truncate_message(error))) }
         }
-        @for violation in shown { (violation_of(violation, is_summed_up)) }
-        @if more > 0 { (omitted(more, "more violation")) }
+        @for violation in shown { (render_violation(violation, headline_is_summary)) }
+        @if more > 0 { (omission_note(more, "more violation")) }
         @for command in explain_commands(shown) {
             p { "For common causes, run " code { (command) } "." }
         }
-        @for object in check.undecided.iter().take(MAX_SHOWN) { p { (coded(&undecided(object))) } }
-        @if !check.levels.is_empty() { (levels_of(check)) }
-        @if check.verdict == Verdict::Valid { p.soft { (coverage(check)) } }
+        @for object in check.undecided.iter().take(MAX_OBJECTS) { p { (render_code_spans(&describe_undecided(object))) } }
+        @if !check.levels.is_empty() { (render_levels(check)) }
+        @if check.verdict == Verdict::Valid { p.soft { (describe_coverage(check)) } }
     }
 }
 
-fn omitted(count: usize, noun: &str) -> Markup {
-    let rest = counted(count as u64, noun);
+fn omission_note(count: usize, noun: &str) -> Markup {
+    let rest = pluralize(count as u64, noun);
     html! { p.soft { "Use " code { "--format json" } " to see " (rest) "." } }
 }
 
-fn levels_of(check: &CheckDocument) -> Markup {
+fn render_levels(check: &CheckDocument) -> Markup {
     html! {
         section {
             h2 { "Consistency levels" }
-            p { (strongest(check)) }
+            p { (describe_strongest_levels(check)) }
             details {
                 summary { "Show all consistency levels" }
                 table {
                     tr { @for title in LEVEL_COLUMNS { th { (title) } } }
-                    @for (row, why) in level_rows(check) {
-                        tr { td { (row.level) } td { (badge(row.verdict)) } td { (why) } }
+                    @for (row, details_text) in level_rows(check) {
+                        tr { td { (row.level) } td { (badge(row.verdict)) } td { (details_text) } }
                     }
                 }
-                @if let Some(stale) = &check.staleness { p { (staleness(stale)) } }
+                @if let Some(stale) = &check.staleness { p { (describe_staleness(stale)) } }
             }
         }
     }
 }
 
-fn violation_of(violation: &Violation, has_summary: bool) -> Markup {
+fn render_violation(violation: &Violation, has_summary: bool) -> Markup {
     html! {
         section {
-            h2 { (violation.kind) (of_key(violation.key.as_ref())) }
-            @if has_summary { p { (clipped(&violation.summary)) } }
-            ol { @for step in steps(violation) { li { (step) } } }
-            div.scroll { (svg(&violation.ops)) }
-            div.scroll { (table(violation)) }
+            h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
+            @if has_summary { p { (truncate_message(&violation.summary)) } }
+            ol { @for step in explanation_steps(violation) { li { (step) } } }
+            div.scroll { (render_svg(&violation.ops)) }
+            div.scroll { (operations_table(violation)) }
         }
     }
 }
 
-fn table(violation: &Violation) -> Markup {
+fn operations_table(violation: &Violation) -> Markup {
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
     html! {
-        @if hidden > 0 { (omitted(hidden, "earlier operation")) }
+        @if hidden > 0 { (omission_note(hidden, "earlier operation")) }
         table {
             tr { th { "op" } th { "process" } th { "operation" } }
             @for op in &violation.ops[hidden..] {
                 tr class=(if op.is_told { "told" } else { "" }) {
                     td { (op.line) }
                     td { (op.process) }
-                    td { (operation(op)) }
+                    td { (describe_operation(op)) }
                 }
             }
         }

@@ -1,8 +1,9 @@
-//! HTML pages: one self-contained file each.
+//! HTML reports. Each is a single self-contained file.
 //!
-//! - `frame`: what all pages share. `run`, `history`, `grade`, `campaign`, `store`: one each.
-//! - `viewer`, `data`, `script/`: messages and operations to explore. Only `data` crosses from Rust
-//!   to the script, as base64, which cannot end an element.
+//! - `layout`: the elements that all pages share.
+//! - `run`, `history`, `grade`, `campaign`, `store`: one module per kind of page.
+//! - `viewer`, `data`, `script/`: the interactive viewer for messages and operations. The trace is
+//!   passed to the script as base64, so it cannot close an HTML element.
 
 mod campaign;
 mod data;
@@ -14,7 +15,7 @@ mod store;
 mod viewer;
 
 pub use campaign::campaign_page;
-pub use frame::Links;
+pub use frame::LinkBase;
 pub use grade::{class_page, grade_page};
 pub use history::history_page;
 pub use run::run_page;

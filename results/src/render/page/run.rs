@@ -1,30 +1,31 @@
-//! The page of a run: the verdict, the checks, and the viewer at the point of failure.
+//! The HTML report of a run: the verdict, the checks, and the viewer opened at the point of
+//! failure.
 
 use std::collections::BTreeSet;
 
 use checker::run::CheckResult;
 use maud::html;
 
-use super::frame::{badge, command, headline, page};
-use super::viewer::viewer;
+use super::frame::{badge, command_block, headline, page};
+use super::viewer::render_viewer;
 use crate::document::VerdictDocument;
-use crate::quote::beginning;
-use crate::render::text::{counted, milliseconds};
+use crate::quote::truncate_end;
+use crate::render::text::{format_duration_ms, pluralize};
 use crate::trace::Trace;
 
-/// The page of a run.
+/// Renders the HTML report of a run.
 #[must_use]
 pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     let stats = &run.stats;
     let about = [
         run.workload.clone(),
         run.bin.join(" "),
-        counted(run.nodes.len() as u64, "node"),
+        pluralize(run.nodes.len() as u64, "node"),
         format!("seed {}", crate::seed::display(&run.seed)),
         format!(
             "{:.1} s, determinism: {}",
             stats.virtual_s.unwrap_or(stats.wall_s),
-            run.level.word()
+            run.level.as_str()
         ),
         format!("sandbox: {}", run.confinement),
     ];
@@ -35,14 +36,14 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     };
     let latency = match stats.latency_ms.p50 {
         ..0.1 => "< 0.1 ms".to_owned(),
-        median_ms => milliseconds(median_ms),
+        median_ms => format_duration_ms(median_ms),
     };
     let operations = if stats.ops.invoked == 1 {
         "operation"
     } else {
         "operations"
     };
-    let figures = [
+    let metrics = [
         (stats.ops.invoked.to_string(), operations),
         (stats.during_faults.to_string(), "during faults"),
         messages,
@@ -52,21 +53,21 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     checks.sort_by_key(|check| std::cmp::Reverse(check.verdict));
     let body = html! {
         header.split {
-            div { (headline(&about, run.verdict, &run.summary)) (command(&run.replay)) }
+            div { (headline(&about, run.verdict, &run.summary)) (command_block(&run.replay)) }
             div.side {
                 table.checks aria-label="Checks" {
                     @for check in checks {
                         tr {
                             th scope="row" { (check.name) }
                             td { (badge(check.verdict)) }
-                            td.soft { (found_by(check)) }
+                            td.soft { (check_note(check)) }
                         }
                     }
                 }
-                p.figures { @for (figure, what) in figures { span { b { (figure) } " " (what) } } }
+                p.figures { @for (figure, what) in metrics { span { b { (figure) } " " (what) } } }
             }
         }
-        (viewer(trace))
+        (render_viewer(trace))
     };
     page(
         &format!(
@@ -79,15 +80,16 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     )
 }
 
-/// A check that failed names its anomalies: its sentence stands above.
-fn found_by(check: &CheckResult) -> String {
+/// Returns the anomaly types of a check, or its summary if it has no anomalies. The headline
+/// already shows the summary of the failure.
+fn check_note(check: &CheckResult) -> String {
     let kinds: BTreeSet<&str> = check
         .anomalies
         .iter()
-        .map(|one| one.kind.as_str())
+        .map(|anomaly| anomaly.kind.as_str())
         .collect();
     match kinds.is_empty() {
-        true => beginning(&check.summary, 160),
+        true => truncate_end(&check.summary, 160),
         false => Vec::from_iter(kinds).join(", "),
     }
 }

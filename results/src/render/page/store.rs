@@ -1,23 +1,28 @@
-//! The first page of `serve`.
+//! The index page of `splitbrain serve`.
 
 use checker::Verdict;
 use maud::html;
 
-use super::frame::{Links, badge, page, table};
-use crate::quote::{beginning, shorten};
-use crate::render::text::counted;
-use crate::store::Listed;
+use super::frame::{LinkBase, badge, page, table};
+use crate::quote::{truncate_end, truncate_middle};
+use crate::render::text::pluralize;
+use crate::store::IndexedRun;
 
 const VERDICTS: [Verdict; 3] = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid];
 
-/// The newest runs of a store, of `count` in all, and its gradings and campaigns: each with its
-/// path, and with how much of how much is done if it is under way.
+/// Renders the index page of a store. `groups` lists the paths of campaigns and graded suites, with
+/// `[done, total]` for those still running. `runs` holds the most recent runs, oldest first, and
+/// `count` is the total number of runs.
 #[must_use]
-pub fn store_page(groups: &[(String, Option<[usize; 2]>)], runs: &[Listed], count: u32) -> String {
-    let links = Links::default();
+pub fn store_page(
+    groups: &[(String, Option<[usize; 2]>)],
+    runs: &[IndexedRun],
+    count: u32,
+) -> String {
+    let links = LinkBase::default();
     let groups = groups.iter().map(|(path, progress)| {
         html! {
-            th scope="row" { a href=(links.to(path)) { (path) } }
+            th scope="row" { a href=(links.report_url(path)) { (path) } }
             td {
                 @if let Some([done, all]) = progress {
                     label { progress value=(done) max=(all) {} " " (done) " of " (all) }
@@ -26,28 +31,28 @@ pub fn store_page(groups: &[(String, Option<[usize; 2]>)], runs: &[Listed], coun
         }
     });
     let rows = runs.iter().rev().map(|run| {
-        let verdict = VERDICTS.into_iter().find(|one| one.word() == run.verdict);
+        let verdict = VERDICTS.into_iter().find(|one| one.as_str() == run.verdict);
         html! {
             th scope="row" {
                 @if run.seed.is_empty() { "unfinished" }
                 @else {
-                    a href=(links.to(&run.path)) {
+                    a href=(links.report_url(&run.path)) {
                         (run.workload) ", seed " (crate::seed::display(&run.seed))
                     }
                 }
             }
-            td { (shorten(&run.program, 60)) }
+            td { (truncate_middle(&run.program, 60)) }
             td { (badge(verdict.unwrap_or(Verdict::Unknown))) }
-            td.wide.soft { (beginning(&run.summary, 140)) }
+            td.wide.soft { (truncate_end(&run.summary, 140)) }
         }
     });
     let body = html! {
         div.text {
             p.about { span { "Splitbrain" } }
-            h1 { (counted(count.into(), "run")) }
+            h1 { (pluralize(count.into(), "run")) }
             nav.names aria-label="Filter" {
                 a href="/" { "all" }
-                @for one in VERDICTS { " " a href={ "/?" (one.word()) } { (one.label()) } }
+                @for one in VERDICTS { " " a href={ "/?" (one.as_str()) } { (one.label()) } }
             }
             (table("Campaigns and graded suites", &["directory", "progress"], groups))
             (table("Recent runs", &["run", "program", "result", "summary"], rows))

@@ -1,9 +1,9 @@
-//! The elements that the script fills, and the script.
+//! The interactive trace viewer: its HTML skeleton and the script that fills it in.
 
 use maud::{Markup, PreEscaped, html};
 
-use super::data::packed;
-use crate::render::text::counted;
+use super::data::encode_trace;
+use crate::render::text::pluralize;
 use crate::trace::Trace;
 
 const STYLE: &str = include_str!("viewer.css");
@@ -17,12 +17,12 @@ const SCRIPT: &str = concat!(
     include_str!("script/panel.js"),
     include_str!("script/main.js"),
 );
-const KEYS: &str = "Keyboard: arrow keys to move, Enter to expand, n for the next anomaly, \
+const KEYBOARD_HELP: &str = "Keyboard: arrow keys to move, Enter to expand, n for the next anomaly, \
                     a for all messages, o for operations, / to search. To zoom the timeline, \
                     drag across it or press + and −.";
 
-/// The viewer of a trace.
-pub(super) fn viewer(trace: &Trace) -> Markup {
+/// Renders the viewer, with its styles, script and encoded trace inlined.
+pub(super) fn render_viewer(trace: &Trace) -> Markup {
     html! {
         style { (PreEscaped(STYLE)) }
         noscript { p.text { "Enable JavaScript to view messages and operations." } }
@@ -57,16 +57,16 @@ pub(super) fn viewer(trace: &Trace) -> Markup {
                     section #nearby {}
                     section #log {}
                     section.soft {
-                        @if trace.left_out > 0 {
-                            @let omitted = counted(trace.left_out, "message");
+                        @if trace.omitted_messages > 0 {
+                            @let omitted = pluralize(trace.omitted_messages, "message");
                             p { "This report omits " (omitted) " to limit its size." }
                         }
-                        p { (KEYS) }
+                        p { (KEYBOARD_HELP) }
                     }
                 }
             }
         }
-        script #data type="application/octet-stream" { (PreEscaped(packed(trace))) }
+        script #data type="application/octet-stream" { (PreEscaped(encode_trace(trace))) }
         script type="module" { (PreEscaped(SCRIPT)) }
     }
 }

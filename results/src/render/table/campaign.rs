@@ -1,48 +1,53 @@
-//! The report of a campaign.
+//! The terminal report of a campaign.
 
 use std::collections::BTreeMap;
 
 use super::super::style::{Style, Tone};
-use super::super::text::{footer_line, wrapped};
+use super::super::text::{footer_line, wrap_to_terminal};
 use super::grid::{Cell, Grid};
-use super::run::join;
+use super::run::join_sections;
 use crate::campaign::{CampaignDir, CampaignDocument};
-use crate::quote::beginning;
+use crate::quote::truncate_end;
 
-/// Maximum number of failures that are told in a sentence.
-const MAX_TOLD: usize = 3;
+/// The maximum number of failures that are described above the table.
+const MAX_DETAILED_FAILURES: usize = 3;
 
-/// The first failures with the commands that repeat them, a row for each cell, and the verdict.
+/// Renders a campaign: the first failures with their replay commands, a row per cell, and the
+/// verdict.
 #[must_use]
 pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style: Style) -> String {
     let mut causes = BTreeMap::new();
-    let mut grid = Grid::new(&["program", "workload", "result", "failed", "note"]).right(3);
-    for one in &campaign.cells {
+    let mut grid = Grid::new(&["program", "workload", "result", "failed", "note"]).align_right(3);
+    for result in &campaign.cells {
         grid.push(vec![
-            one.cell.program.as_str().into(),
-            one.cell.label().into(),
-            Cell::new(Tone::of(one.verdict), one.verdict.label()),
-            format!("{} / {}", one.invalid, one.runs).into(),
-            one.note().into(),
+            result.cell.program.as_str().into(),
+            result.cell.label().into(),
+            Cell::new(Tone::from_verdict(result.verdict), result.verdict.label()),
+            format!("{} / {}", result.invalid, result.runs).into(),
+            result.note().into(),
         ]);
-        if let Some(first) = one.failures.first().filter(|_| causes.len() < MAX_TOLD) {
-            let text = wrapped(
+        if let Some(first) = result
+            .failures
+            .first()
+            .filter(|_| causes.len() < MAX_DETAILED_FAILURES)
+        {
+            let text = wrap_to_terminal(
                 &format!(
                     "{}, seed {}: {}",
-                    one.cell.program,
+                    result.cell.program,
                     crate::seed::display(&first.seed),
-                    beginning(&first.summary, 300)
+                    truncate_end(&first.summary, 300)
                 ),
                 style,
             );
-            let replay = format!("splitbrain replay {}", dir.run(&first.id).display());
-            let told = text + &footer_line("Replay:", &replay, style);
+            let replay = format!("splitbrain replay {}", dir.run_path(&first.id).display());
+            let description = text + &footer_line("Replay:", &replay, style);
             causes
-                .entry((&one.cell.program, &first.cause))
-                .or_insert(told);
+                .entry((&result.cell.program, &first.cause))
+                .or_insert(description);
         }
     }
-    let behaved = campaign
+    let passed = campaign
         .controls
         .iter()
         .filter(|control| control.behaves == Some(true))
@@ -50,12 +55,12 @@ pub fn campaign_report(campaign: &CampaignDocument, dir: CampaignDir<'_>, style:
     let mut verdict = format!("{}: {}", campaign.verdict.label(), campaign.summary);
     if !campaign.controls.is_empty() {
         verdict += &format!(
-            " {behaved} of {} self-checks passed.",
+            " {passed} of {} self-checks passed.",
             campaign.controls.len()
         );
     }
-    let verdict = wrapped(&verdict, style);
-    join(
+    let verdict = wrap_to_terminal(&verdict, style);
+    join_sections(
         causes
             .into_values()
             .chain([grid.render(style, 0), verdict])

@@ -1,29 +1,30 @@
-//! The report of a class: shared mistakes, then a row for each submission.
+//! The terminal report of a class: failures grouped by cause, then a row per submission.
 
 use super::super::style::{Style, Tone};
-use super::super::text::{counted, paragraph, wrapped};
+use super::super::text::{format_paragraph, pluralize, wrap_to_terminal};
 use super::grid::{Cell, Grid};
-use super::run::join;
-use crate::document::{ClassDocument, SharedMistake};
-use crate::quote::{beginning, shorten};
+use super::run::join_sections;
+use crate::document::{ClassDocument, FailureGroup};
+use crate::quote::{truncate_end, truncate_middle};
 
-/// Maximum number of mistakes that are shown, and of names for each.
-const SHOWN: usize = 8;
-/// Columns that the name, the sum and the first failure need.
-const OTHER_COLUMNS: usize = 50;
+/// The maximum number of failure causes shown, and of submission names per cause.
+const MAX_LISTED: usize = 8;
+/// The width, in terminal columns, reserved for the name, total and first failure.
+const RESERVED_WIDTH: usize = 50;
 
-/// The report of `grade --all`.
+/// Renders the report of `grade --all`. If the table is too wide, item IDs are replaced by numbers
+/// or the item columns are omitted.
 #[must_use]
 pub fn class_report(class: &ClassDocument, style: Style) -> String {
     let mut parts: Vec<String> = class
-        .mistakes()
+        .failure_groups()
         .iter()
-        .take(SHOWN)
-        .map(|one| mistake(one, style))
+        .take(MAX_LISTED)
+        .map(|group| render_failure_group(group, style))
         .collect();
     let mut items: Vec<String> = class.item_ids().map(str::to_owned).collect();
     let is_too_wide = |items: &[String]| {
-        items.iter().map(|id| id.len().max(2) + 2).sum::<usize>() + OTHER_COLUMNS > style.columns()
+        items.iter().map(|id| id.len().max(2) + 2).sum::<usize>() + RESERVED_WIDTH > style.columns()
     };
     if is_too_wide(&items) {
         let legend: Vec<String> = (1..)
@@ -34,7 +35,7 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
         if is_too_wide(&items) {
             items.clear();
         }
-        parts.push(wrapped(
+        parts.push(wrap_to_terminal(
             &match items.len() {
                 0 => "For each item's score, see the HTML report or use --csv FILE.".to_owned(),
                 _ => format!("Items: {}.", legend.join(", ")),
@@ -47,41 +48,55 @@ pub fn class_report(class: &ClassDocument, style: Style) -> String {
         .chain(items.iter().map(String::as_str))
         .chain(["first failure"])
         .collect();
-    let mut grid = (1..head.len() - 1).fold(Grid::new(&head).in_one_line(), Grid::right);
-    for one in &class.submissions {
+    let mut grid = (1..head.len() - 1).fold(Grid::new(&head).truncate_rows(), Grid::align_right);
+    for submission in &class.submissions {
         let mut row = vec![
-            shorten(&one.name, 24).into(),
-            Cell::new(Tone::of(one.grade.verdict), one.grade.points.to_string()),
+            truncate_middle(&submission.name, 24).into(),
+            Cell::new(
+                Tone::from_verdict(submission.grade.verdict),
+                submission.grade.points.to_string(),
+            ),
         ];
         row.extend(
-            one.grade
+            submission
+                .grade
                 .items
                 .iter()
                 .take(items.len())
                 .map(|item| item.points.to_string().into()),
         );
-        row.push(one.first_failure().into());
+        row.push(submission.first_failure().into());
         grid.push(row);
     }
-    parts.extend([grid.render(style, 0), wrapped(&class.summary(), style)]);
-    join(parts)
+    parts.extend([
+        grid.render(style, 0),
+        wrap_to_terminal(&class.summary(), style),
+    ]);
+    join_sections(parts)
 }
 
-fn mistake(SharedMistake { example, names }: &SharedMistake<'_>, style: Style) -> String {
+fn render_failure_group(
+    FailureGroup { example, names }: &FailureGroup<'_>,
+    style: Style,
+) -> String {
     let title = format!(
         "{}: {}",
-        counted(names.len() as u64, "submission"),
-        shorten(example.kind_of_failure(), 60)
+        pluralize(names.len() as u64, "submission"),
+        truncate_middle(example.failure_kind(), 60)
     );
-    let more = if names.len() > SHOWN { ", ..." } else { "" };
-    let named = names[..names.len().min(SHOWN)].join(", ") + more;
-    let example = format!("{}: {}", names[0], beginning(&example.note, 220));
-    let lines = [named, example]
+    let more = if names.len() > MAX_LISTED {
+        ", ..."
+    } else {
+        ""
+    };
+    let name_list = names[..names.len().min(MAX_LISTED)].join(", ") + more;
+    let example = format!("{}: {}", names[0], truncate_end(&example.note, 220));
+    let lines = [name_list, example]
         .into_iter()
         .skip(usize::from(names.len() == 1));
     style.paint(Tone::Strong, &title)
         + "\n"
         + &lines
-            .map(|text| paragraph(&text, 2, style.columns()))
+            .map(|text| format_paragraph(&text, 2, style.columns()))
             .collect::<String>()
 }

@@ -1,5 +1,5 @@
-//! The layout of all tables: no frame, a line under the head, columns two spaces apart. The last
-//! column takes the remaining width and wraps.
+//! The layout of terminal tables: no border, a rule below the header, and two spaces between
+//! columns. The last column takes the remaining width and wraps.
 
 use tabled::builder::Builder;
 use tabled::settings::object::{Cell as At, Columns, Object, Rows};
@@ -8,17 +8,17 @@ use tabled::settings::themes::Theme;
 use tabled::settings::{Alignment, Color, Padding, Style as Frame};
 
 use super::super::style::{Style, Tone};
-use super::super::text::{width_of, wrap};
+use super::super::text::{display_width, wrap};
 
 /// Maximum width of all columns but the last.
-const MAX_WIDTH: usize = 28;
+const MAX_COLUMN_WIDTH: usize = 28;
 
 /// Minimum width of the last column.
 const MIN_LAST_WIDTH: usize = 20;
 
-const GAP: usize = 2;
+const COLUMN_GAP: usize = 2;
 
-/// One cell.
+/// A table cell: its text and the tone that determines its colour.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Cell {
     text: String,
@@ -26,7 +26,7 @@ pub(super) struct Cell {
 }
 
 impl Cell {
-    /// A text in a tone.
+    /// Creates a cell that shows `text` in `tone`.
     pub(super) fn new(tone: Tone, text: impl Into<String>) -> Self {
         Self {
             text: text.into(),
@@ -45,37 +45,37 @@ impl<T: Into<String>> From<T> for Cell {
 #[derive(Debug, Default)]
 pub(super) struct Grid {
     rows: Vec<Vec<Cell>>,
-    right: Vec<usize>,
-    has_head: bool,
-    has_sum: bool,
-    in_one_line: bool,
+    right_aligned: Vec<usize>,
+    has_header: bool,
+    has_footer: bool,
+    truncates_rows: bool,
 }
 
 impl Grid {
-    /// A table with these column titles, or without a head if there are none.
-    pub(super) fn new(head: &[&str]) -> Self {
-        let cells: Vec<Cell> = head
+    /// Creates a table with the given column titles. An empty slice means no header row.
+    pub(super) fn new(titles: &[&str]) -> Self {
+        let cells: Vec<Cell> = titles
             .iter()
-            .map(|word| Cell::new(Tone::Faint, *word))
+            .map(|title| Cell::new(Tone::Faint, *title))
             .collect();
-        let has_head = !cells.is_empty();
-        let rows = if has_head { vec![cells] } else { Vec::new() };
+        let has_header = !cells.is_empty();
+        let rows = if has_header { vec![cells] } else { Vec::new() };
         Self {
             rows,
-            has_head,
+            has_header,
             ..Self::default()
         }
     }
 
     /// Aligns a column to the right.
-    pub(super) fn right(mut self, column: usize) -> Self {
-        self.right.push(column);
+    pub(super) fn align_right(mut self, column: usize) -> Self {
+        self.right_aligned.push(column);
         self
     }
 
     /// Truncates each row to one line instead of wrapping it.
-    pub(super) fn in_one_line(mut self) -> Self {
-        self.in_one_line = true;
+    pub(super) fn truncate_rows(mut self) -> Self {
+        self.truncates_rows = true;
         self
     }
 
@@ -84,27 +84,28 @@ impl Grid {
         self.rows.push(row);
     }
 
-    /// Adds a last row below a line.
-    pub(super) fn push_sum(&mut self, row: Vec<Cell>) {
+    /// Adds a final row, separated from the others by a horizontal rule.
+    pub(super) fn push_footer(&mut self, row: Vec<Cell>) {
         self.push(row);
-        self.has_sum = true;
+        self.has_footer = true;
     }
 
-    /// The table as text, every line with its newline; empty if it has no rows.
+    /// Renders the table, indented by `indent` columns and with a newline after every line. Returns
+    /// an empty string if there are no data rows.
     pub(super) fn render(&self, style: Style, indent: usize) -> String {
-        if self.rows.len() <= usize::from(self.has_head) {
+        if self.rows.len() <= usize::from(self.has_header) {
             return String::new();
         }
-        let widths = self.widths(style.columns().saturating_sub(indent));
+        let widths = self.column_widths(style.columns().saturating_sub(indent));
         let mut builder = Builder::default();
         for row in &self.rows {
             let cells = row.iter().zip(&widths);
-            builder.push_record(cells.map(|(cell, width)| self.fitted(&cell.text, *width)));
+            builder.push_record(cells.map(|(cell, width)| self.fit_to_width(&cell.text, *width)));
         }
         let mut table = builder.build();
         let last = widths.len().saturating_sub(1);
         let mut theme = Theme::from_style(Frame::empty());
-        for row in self.rules() {
+        for row in self.rule_positions() {
             theme.insert_horizontal_line(
                 row,
                 HorizontalLine::inherit(Frame::empty().horizontal('─')),
@@ -112,27 +113,27 @@ impl Grid {
         }
         table.with(theme);
         table
-            .modify(Columns::new(..), Padding::new(0, GAP, 0, 0))
+            .modify(Columns::new(..), Padding::new(0, COLUMN_GAP, 0, 0))
             .modify(Columns::one(last), Padding::zero());
-        for column in &self.right {
+        for column in &self.right_aligned {
             table.modify(
                 Columns::one(*column).intersect(Rows::new(..)),
                 Alignment::right(),
             );
         }
         if style.colour {
-            self.colour(&mut table);
+            self.apply_colours(&mut table);
         }
-        let shown = table.to_string();
-        shown
+        let rendered = table.to_string();
+        rendered
             .lines()
             .map(|line| format!("{:indent$}{}\n", "", line.trim_end()))
             .collect()
     }
 
-    fn fitted(&self, text: &str, width: usize) -> String {
+    fn fit_to_width(&self, text: &str, width: usize) -> String {
         let mut lines = wrap(text, width);
-        if self.in_one_line && lines.len() > 1 {
+        if self.truncates_rows && lines.len() > 1 {
             lines = wrap(text, width - 1);
             lines.truncate(1);
             lines[0].push('…');
@@ -140,39 +141,39 @@ impl Grid {
         lines.join("\n")
     }
 
-    fn widths(&self, columns: usize) -> Vec<usize> {
+    fn column_widths(&self, columns: usize) -> Vec<usize> {
         let count = self.rows.iter().map(Vec::len).max().unwrap_or(0);
         let longest = |column: usize| {
             let cells = self.rows.iter().filter_map(|row| row.get(column));
             let lines = cells.flat_map(|cell| cell.text.split('\n'));
-            lines.map(width_of).max().unwrap_or(0)
+            lines.map(display_width).max().unwrap_or(0)
         };
         let mut widths: Vec<usize> = (0..count).map(longest).collect();
         if let Some((last, others)) = widths.split_last_mut() {
             for width in others.iter_mut() {
-                *width = (*width).min(MAX_WIDTH);
+                *width = (*width).min(MAX_COLUMN_WIDTH);
             }
-            let taken: usize = others.iter().map(|width| width + GAP).sum();
+            let taken: usize = others.iter().map(|width| width + COLUMN_GAP).sum();
             *last = (*last).min(columns.saturating_sub(taken).max(MIN_LAST_WIDTH));
         }
         widths
     }
 
-    /// The rows with a line above them.
-    fn rules(&self) -> impl Iterator<Item = usize> {
-        let head = self.has_head.then_some(1);
-        let sum = self.has_sum.then(|| self.rows.len().saturating_sub(1));
+    /// Returns the indexes of the rows that have a horizontal rule above them.
+    fn rule_positions(&self) -> impl Iterator<Item = usize> {
+        let head = self.has_header.then_some(1);
+        let sum = self.has_footer.then(|| self.rows.len().saturating_sub(1));
         head.into_iter().chain(sum)
     }
 
-    fn colour(&self, table: &mut tabled::Table) {
+    fn apply_colours(&self, table: &mut tabled::Table) {
         for (y, row) in self.rows.iter().enumerate() {
             for (x, cell) in row
                 .iter()
                 .enumerate()
                 .filter(|(_, cell)| cell.tone != Tone::Plain)
             {
-                let codes = cell.tone.style();
+                let codes = cell.tone.ansi_style();
                 let colour = Color::new(codes.render().to_string(), format!("{codes:#}"));
                 table.modify(At::new(y, x), colour);
             }

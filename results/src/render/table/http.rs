@@ -1,12 +1,13 @@
-//! Messages in one line: HTTP as `PUT /path body`, JSON without spaces between tokens.
+//! Formats message bodies compactly: HTTP as `PUT /path body`, and JSON without spaces between
+//! tokens.
 
 use serde_json::Value;
 
-/// The text shown for a message's body.
-pub(super) fn shown(body: &str) -> String {
-    // A shortened body is not valid JSON.
+/// Formats a message body for display in a table.
+pub(super) fn format_body(body: &str) -> String {
+    // A truncated body is not valid JSON.
     let Ok(message) = serde_json::from_str::<Value>(body) else {
-        return compact(body);
+        return minify_json(body);
     };
     let text = |key: &str| message.get(key).and_then(Value::as_str);
     let content = text("body").unwrap_or_default().trim_end();
@@ -15,7 +16,7 @@ pub(super) fn shown(body: &str) -> String {
             format!("{method} {}", text("path").unwrap_or_default())
         }
         (Some("response"), _, Some(status)) => status.to_string(),
-        _ => return compact(body),
+        _ => return minify_json(body),
     };
     match content {
         "" => head,
@@ -23,14 +24,14 @@ pub(super) fn shown(body: &str) -> String {
     }
 }
 
-/// JSON without the spaces between its tokens; texts and numbers stay as they were written.
-fn compact(json: &str) -> String {
-    let (mut in_text, mut is_escaped) = (false, false);
+/// Removes the spaces between JSON tokens, leaving strings and numbers exactly as written.
+fn minify_json(json: &str) -> String {
+    let (mut in_string, mut is_escaped) = (false, false);
     let keep = |c: &char| {
-        let ends = *c == '"' && !is_escaped;
-        is_escaped = in_text && *c == '\\' && !is_escaped;
-        in_text ^= ends;
-        in_text || *c != ' '
+        let is_delimiter = *c == '"' && !is_escaped;
+        is_escaped = in_string && *c == '\\' && !is_escaped;
+        in_string ^= is_delimiter;
+        in_string || *c != ' '
     };
     json.chars().filter(keep).collect()
 }
@@ -40,22 +41,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn http_is_shown_as_people_write_it() {
+    fn formats_http_and_minifies_json() {
         let request = r#"{"body":"a-1","bytes":3,"method":"PUT","path":"/kv/k0","type":"request"}"#;
-        assert_eq!(shown(request), "PUT /kv/k0 a-1");
+        assert_eq!(format_body(request), "PUT /kv/k0 a-1");
         let response =
             r#"{"body":"{\"version\":\"1\"}\n","bytes":15,"status":200,"type":"response"}"#;
-        assert_eq!(shown(response), r#"200 {"version":"1"}"#);
+        assert_eq!(format_body(response), r#"200 {"version":"1"}"#);
         for other in [
             r#"{"type":"connection"}"#,
             r#"{"type":"add","delta":1}"#,
             "{\"cut...",
             r#"{"text":"\" a : b, \\","n":1}"#,
         ] {
-            assert_eq!(shown(other), other);
+            assert_eq!(format_body(other), other);
         }
         let spaced = r#"{"type": "read_ok", "text": "a: \" b", "value": [1, 2.0]}"#;
         let compact = r#"{"type":"read_ok","text":"a: \" b","value":[1,2.0]}"#;
-        assert_eq!(shown(spaced), compact);
+        assert_eq!(format_body(spaced), compact);
     }
 }

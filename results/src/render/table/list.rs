@@ -1,12 +1,13 @@
-//! Plain lists: what `list` prints.
+//! Simple tables for the output of `splitbrain list`.
 
 use super::super::style::{Style, Tone};
 use super::grid::{Cell, Grid};
 
-/// Rows below a head; the first column stands out, the last wraps.
+/// Renders `rows` under the column titles `header`. The first column is bold and the last one
+/// wraps.
 #[must_use]
-pub fn list<S: AsRef<str>>(head: &[&str], rows: &[Vec<S>], style: Style) -> String {
-    let mut grid = Grid::new(head);
+pub fn render_list<S: AsRef<str>>(header: &[&str], rows: &[Vec<S>], style: Style) -> String {
+    let mut grid = Grid::new(header);
     for row in rows {
         let cell = |(n, text): (usize, &S)| {
             let tone = if n == 0 { Tone::Strong } else { Tone::Plain };

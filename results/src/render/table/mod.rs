@@ -1,4 +1,4 @@
-//! Reports for terminals.
+//! Plain-text reports for the terminal.
 
 mod anomaly;
 mod campaign;
@@ -13,13 +13,13 @@ mod run;
 mod stats;
 mod suite_check;
 
-pub(super) use anomaly::evidence_of;
+pub(super) use anomaly::render_evidence;
 pub use campaign::campaign_report;
 pub use check::history_report;
 pub use class::class_report;
-pub(super) use grade::{causes_of, item_details};
 pub use grade::{full_grade_report, grade_report};
-pub use list::list;
+pub(super) use grade::{group_by_cause, item_details};
+pub use list::render_list;
 pub(super) use run::failure_report;
 pub use run::{full_run_report, run_report};
 pub use suite_check::suite_check_report;

@@ -1,17 +1,17 @@
-//! Statistics of a run, in a few lines.
+//! Renders the statistics of a run.
 
 use super::super::style::Style;
-use super::super::text::{counted, milliseconds, paragraph};
+use super::super::text::{format_duration_ms, format_paragraph, pluralize};
 use crate::document::{LatencyMs, LinkCounts, Stats};
 
-/// The statistics of a run, headed by the name of its workload or scenario.
-pub(super) fn stats_of(name: &str, stats: &Stats, style: Style) -> String {
-    let lasted_s = stats.virtual_s.unwrap_or(stats.wall_s);
+/// Renders the statistics of a run, prefixed with the name of its workload or scenario.
+pub(super) fn render_stats(name: &str, stats: &Stats, style: Style) -> String {
+    let duration_s = stats.virtual_s.unwrap_or(stats.wall_s);
     let lines = match &stats.links {
-        // A cluster without clients of the harness.
-        Some(links) if stats.ops.invoked == 0 => link_lines(links, Some(lasted_s)),
+        // A cluster run in which the harness's clients sent no operations.
+        Some(links) if stats.ops.invoked == 0 => link_lines(links, Some(duration_s)),
         links => {
-            let mut lines = operation_lines(stats, lasted_s);
+            let mut lines = operation_lines(stats, duration_s);
             lines.extend(links.iter().flat_map(|links| link_lines(links, None)));
             lines
         }
@@ -22,40 +22,40 @@ pub(super) fn stats_of(name: &str, stats: &Stats, style: Style) -> String {
         "Workload"
     };
     let text = format!("{noun} {name}: {}", lines.join("\n"));
-    paragraph(&text, 0, style.columns())
+    format_paragraph(&text, 0, style.columns())
 }
 
-/// The operation counts and the dropped messages of a run, in one line.
+/// Renders a one-line summary with the operation counts and the number of dropped messages.
 pub(super) fn stats_line(name: &str, stats: &Stats, style: Style) -> String {
     let mut line = operation_counts(stats, stats.virtual_s.unwrap_or(stats.wall_s));
     if stats.messages.dropped > 0 {
-        line += &format!(", {} dropped", counted(stats.messages.dropped, "message"));
+        line += &format!(", {} dropped", pluralize(stats.messages.dropped, "message"));
     }
-    paragraph(&format!("Workload {name}: {line}"), 0, style.columns())
+    format_paragraph(&format!("Workload {name}: {line}"), 0, style.columns())
 }
 
-fn operation_counts(stats: &Stats, lasted_s: f64) -> String {
+fn operation_counts(stats: &Stats, duration_s: f64) -> String {
     let ops = &stats.ops;
-    let mut ends = vec![format!("{} ok", ops.ok)];
+    let mut outcomes = vec![format!("{} ok", ops.ok)];
     let other = [(ops.fail, "failed"), (ops.info, "indeterminate")];
-    ends.extend(
+    outcomes.extend(
         other
             .iter()
             .filter(|(n, _)| *n > 0)
             .map(|(n, word)| format!("{n} {word}")),
     );
     format!(
-        "{} ({}) in {lasted_s:.1} s",
-        counted(ops.invoked, "op"),
-        ends.join(", "),
+        "{} ({}) in {duration_s:.1} s",
+        pluralize(ops.invoked, "op"),
+        outcomes.join(", "),
     )
 }
 
-fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
-    let mut lines = vec![operation_counts(stats, lasted_s)];
+fn operation_lines(stats: &Stats, duration_s: f64) -> Vec<String> {
+    let mut lines = vec![operation_counts(stats, duration_s)];
     if stats.during_faults > 0 {
-        let met = counted(stats.during_faults, "op");
-        lines.push(format!("{met} overlapped a fault"));
+        let overlapping = pluralize(stats.during_faults, "op");
+        lines.push(format!("{overlapping} overlapped a fault"));
     }
     let messages = &stats.messages;
     lines.push(format!(
@@ -63,49 +63,49 @@ fn operation_lines(stats: &Stats, lasted_s: f64) -> Vec<String> {
         messages.per_op,
         match messages.dropped {
             0 => String::new(),
-            n => format!(", {} dropped", counted(n, "message")),
+            n => format!(", {} dropped", pluralize(n, "message")),
         }
     ));
     lines.extend((stats.ops.ok > 0).then(|| latency_line(&stats.latency_ms)));
     lines
 }
 
-/// The traffic on the links of a cluster, which need not be HTTP.
-fn link_lines(links: &LinkCounts, lasted_s: Option<f64>) -> Vec<String> {
-    let lasted = lasted_s.map_or(String::new(), |lasted_s| format!(" in {lasted_s:.1} s"));
+/// Summarizes the traffic on the links of a cluster, which may or may not be HTTP.
+fn link_lines(links: &LinkCounts, duration_s: Option<f64>) -> Vec<String> {
+    let duration = duration_s.map_or(String::new(), |lasted_s| format!(" in {lasted_s:.1} s"));
     if links.connections == 0 {
-        return vec![format!("no connections between programs{lasted}")];
+        return vec![format!("no connections between programs{duration}")];
     }
     let broken = match links.broken {
         0 => String::new(),
         n => format!(" ({n} broken)"),
     };
-    let connections = counted(links.connections, "connection");
-    let bytes = counted(links.bytes, "byte");
-    let carried = format!("{connections}{broken}, {bytes}{lasted}");
+    let connections = pluralize(links.connections, "connection");
+    let bytes = pluralize(links.bytes, "byte");
+    let traffic = format!("{connections}{broken}, {bytes}{duration}");
     if links.requests == 0 && links.answers == 0 {
-        return vec![format!("{carried}, no HTTP traffic")];
+        return vec![format!("{traffic}, no HTTP traffic")];
     }
     let lost = match links.lost {
         0 => String::new(),
         n => format!(", {n} lost"),
     };
-    let requests = counted(links.requests, "HTTP request");
-    let answers = counted(links.answers, "response");
-    vec![carried, format!("{requests}, {answers}{lost}")]
+    let requests = pluralize(links.requests, "HTTP request");
+    let responses = pluralize(links.answers, "response");
+    vec![traffic, format!("{requests}, {responses}{lost}")]
 }
 
-/// The latency of operations. In virtual time it is 0 if the network has none.
+/// Formats the operation latency. In virtual time, it is zero unless the network adds latency.
 fn latency_line(latency_ms: &LatencyMs) -> String {
-    const SHOWN_MS: f64 = 0.05;
-    if latency_ms.max < SHOWN_MS {
+    const MIN_VISIBLE_MS: f64 = 0.05;
+    if latency_ms.max < MIN_VISIBLE_MS {
         return "Latency: under 0.1 ms".to_owned();
     }
     format!(
         "Latency: p50 {}, p95 {}, max {}",
-        milliseconds(latency_ms.p50),
-        milliseconds(latency_ms.p95),
-        milliseconds(latency_ms.max),
+        format_duration_ms(latency_ms.p50),
+        format_duration_ms(latency_ms.p95),
+        format_duration_ms(latency_ms.max),
     )
 }
 
@@ -114,17 +114,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_tells_what_passed_over_its_links() {
+    fn cluster_stats_summarize_link_traffic() {
         let text = |links| link_lines(&links, Some(1.5)).join("; ");
         let quiet = LinkCounts::default();
         assert_eq!(text(quiet), "no connections between programs in 1.5 s");
-        let lines = LinkCounts {
+        let non_http = LinkCounts {
             connections: 1,
             bytes: 6,
             ..quiet
         };
         assert_eq!(
-            text(lines),
+            text(non_http),
             "1 connection, 6 bytes in 1.5 s, no HTTP traffic"
         );
         let http = LinkCounts {
@@ -142,13 +142,13 @@ mod tests {
     }
 
     #[test]
-    fn operations_are_only_counted_where_there_are_any() {
+    fn cluster_stats_omit_op_counts_without_ops() {
         let mut stats = Stats {
             links: Some(LinkCounts::default()),
             wall_s: 1.25,
             ..Stats::default()
         };
-        let text = |stats: &Stats| stats_of("kv", stats, Style::default());
+        let text = |stats: &Stats| render_stats("kv", stats, Style::default());
         assert_eq!(
             text(&stats),
             "Scenario kv: no connections between programs in 1.2 s\n"

@@ -1,29 +1,35 @@
-//! The report of `check-suite`.
+//! Renders the terminal report for `check-suite`.
 
 use checker::Verdict;
 
 use super::super::style::{Style, Tone};
-use super::super::text::{footer_line, wrapped};
+use super::super::text::{footer_line, wrap_to_terminal};
 use super::grid::{Cell, Grid};
-use super::run::join;
-use crate::document::{CheckedVariant, SuiteCheckDocument, VariantOutcome};
+use super::run::join_sections;
+use crate::document::{SuiteCheckDocument, VariantOutcome, VariantResult};
 
 /// Renders a row for each variant with the items that it fails, followed by the findings.
 #[must_use]
 pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
     let mut grid = Grid::new(&["variant", "result", "failed items or reason"]);
     for variant in &check.variants {
-        let result = Cell::new(Tone::of(variant.outcome.verdict()), variant.outcome.label());
+        let result = Cell::new(
+            Tone::from_verdict(variant.outcome.verdict()),
+            variant.outcome.label(),
+        );
         let name = variant.name.as_str();
         grid.push(vec![name.into(), result, details(variant).into()]);
     }
     let findings = findings(check);
-    let findings = findings.iter().map(|line| wrapped(line, style)).collect();
+    let findings = findings
+        .iter()
+        .map(|line| wrap_to_terminal(line, style))
+        .collect();
     let record = footer_line("Run:", &check.record, style);
-    join(vec![grid.render(style, 0), findings, record])
+    join_sections(vec![grid.render(style, 0), findings, record])
 }
 
-fn details(variant: &CheckedVariant) -> String {
+fn details(variant: &VariantResult) -> String {
     let items = variant.items.join(", ");
     match variant.outcome {
         VariantOutcome::Caught => items,
@@ -40,10 +46,10 @@ fn findings(check: &SuiteCheckDocument) -> Vec<String> {
             let note = &item.note;
             lines.push(format!("The correct program does not pass {id}: {note}"));
         } else if check.exhaustive && item.catches.is_empty() {
-            let why = item.blind_spots.as_ref();
-            let why = why.map_or(String::new(), |spots| format!(" The item {spots}."));
+            let blind_spots = item.blind_spots.as_ref();
+            let hint = blind_spots.map_or(String::new(), |spots| format!(" The item {spots}."));
             lines.push(format!(
-                "Warning: item {id} catches no broken variant.{why}"
+                "Warning: item {id} catches no broken variant.{hint}"
             ));
         }
     }
@@ -62,8 +68,11 @@ fn findings(check: &SuiteCheckDocument) -> Vec<String> {
         ),
     ];
     for (outcome, label, advice) in problems {
-        let variants = check.variants.iter().filter(|one| one.outcome == outcome);
-        let names: Vec<&str> = variants.map(|one| one.name.as_str()).collect();
+        let variants = check
+            .variants
+            .iter()
+            .filter(|variant| variant.outcome == outcome);
+        let names: Vec<&str> = variants.map(|variant| variant.name.as_str()).collect();
         if !names.is_empty() {
             lines.push(format!("{label}: {}. {advice}", names.join(", ")));
         }

@@ -1,7 +1,7 @@
-//! Snapshots of reports.
+//! Snapshot and layout tests for the terminal reports.
 
 use super::super::style::Style;
-use super::super::text::width_of;
+use super::super::text::display_width;
 use super::*;
 use crate::document::{Evidence, GradeDocument, ItemResult, NodeReport, VerdictDocument, sample};
 
@@ -15,43 +15,44 @@ const COLOUR: Style = Style {
 };
 
 #[test]
-fn a_run_that_failed() {
-    insta::assert_snapshot!(run_report(&sample::invalid(), PLAIN));
+fn failed_run() {
+    insta::assert_snapshot!(run_report(&sample::invalid_verdict(), PLAIN));
 }
 
 #[test]
-fn a_run_that_failed_in_colour() {
-    insta::assert_snapshot!(run_report(&sample::invalid(), COLOUR));
+fn failed_run_in_colour() {
+    insta::assert_snapshot!(run_report(&sample::invalid_verdict(), COLOUR));
 }
 
 #[test]
-fn a_run_that_failed_in_full() {
-    insta::assert_snapshot!(full_run_report(&sample::invalid(), PLAIN));
+fn failed_run_verbose() {
+    insta::assert_snapshot!(full_run_report(&sample::invalid_verdict(), PLAIN));
 }
 
 #[test]
-fn a_run_that_passed() {
-    insta::assert_snapshot!(run_report(&sample::valid(), PLAIN));
+fn passed_run() {
+    insta::assert_snapshot!(run_report(&sample::valid_verdict(), PLAIN));
 }
 
 #[test]
-fn a_cluster_that_failed() {
-    insta::assert_snapshot!(run_report(&sample::cluster(), PLAIN));
+fn failed_cluster_run() {
+    insta::assert_snapshot!(run_report(&sample::cluster_verdict(), PLAIN));
 }
 
 #[test]
-fn a_suite() {
+fn suite_report() {
     insta::assert_snapshot!(grade_report(&sample::grade(), PLAIN));
 }
 
 #[test]
-fn a_suite_in_colour() {
+fn suite_report_in_colour() {
     insta::assert_snapshot!(grade_report(&sample::grade(), COLOUR));
 }
 
-/// A document with the output of a hostile program: wide characters, escapes, endless lines.
-fn nasty() -> VerdictDocument {
-    let mut run = sample::invalid();
+/// Returns a document with adversarial program output: wide characters, escape sequences and very
+/// long lines.
+fn adversarial_run() -> VerdictDocument {
+    let mut run = sample::invalid_verdict();
     let check = &mut run.checks[1];
     check.summary = format!(
         "値は{}で、\u{1b}[2J期待は\"é\"\nnext line",
@@ -73,62 +74,64 @@ fn nasty() -> VerdictDocument {
 }
 
 #[test]
-fn wide_characters_escapes_and_endless_lines() {
-    insta::assert_snapshot!(run_report(&nasty(), PLAIN));
+fn adversarial_output() {
+    insta::assert_snapshot!(run_report(&adversarial_run(), PLAIN));
 }
 
 #[test]
-fn nothing_is_wider_than_the_terminal() {
+fn reports_fit_terminal_width() {
     for width in [60, 80, 100, 120] {
         let style = Style {
             colour: false,
             width,
         };
         let grade = GradeDocument {
-            items: nasty_items(),
+            items: adversarial_items(),
             ..sample::grade()
         };
-        let text = run_report(&nasty(), style) + &grade_report(&grade, style);
-        // Commands and paths are not broken, so that they can be copied.
-        let is_copied = |line: &str| {
+        let text = run_report(&adversarial_run(), style) + &grade_report(&grade, style);
+        // Commands and paths are never wrapped, so that they can be copied.
+        let is_copyable = |line: &str| {
             ["Run: ", "Replay: ", "Shrink: ", "  splitbrain "]
                 .iter()
                 .any(|w| line.starts_with(w))
         };
-        for line in text.lines().filter(|line| !is_copied(line)) {
+        for line in text.lines().filter(|line| !is_copyable(line)) {
             assert!(
-                width_of(line) <= width,
+                display_width(line) <= width,
                 "{} > {width}: {line}",
-                width_of(line)
+                display_width(line)
             );
             assert!(!line.contains('\u{1b}'), "{line:?}");
         }
     }
 }
 
-fn nasty_items() -> Vec<ItemResult> {
+fn adversarial_items() -> Vec<ItemResult> {
     let mut items = sample::grade().items;
     items[1].note = "日本語の説明 ".repeat(20);
     items[1].title = "題".repeat(100);
     items[1].details.clear();
-    items[2].runs.push(nasty());
+    items[2].runs.push(adversarial_run());
     items
 }
 
-/// Colour must not move anything: without its codes the text is the same.
 #[test]
-fn colour_changes_nothing_but_colour() {
-    for run in [sample::invalid(), sample::valid(), nasty()] {
+fn colour_does_not_affect_layout() {
+    for run in [
+        sample::invalid_verdict(),
+        sample::valid_verdict(),
+        adversarial_run(),
+    ] {
         let colourful = run_report(&run, COLOUR);
         assert!(colourful.contains("\u{1b}["));
-        let stripped = anstyle_free(&colourful);
+        let stripped = strip_ansi(&colourful);
         assert_eq!(stripped, run_report(&run, PLAIN));
     }
 }
 
-/// The text without escape sequences, and without the spaces that stood before them at the end of
-/// a line.
-fn anstyle_free(text: &str) -> String {
+/// Removes ANSI escape sequences, and then any trailing whitespace on each line.
+fn strip_ansi(text: &str) -> String {
     let mut out = String::new();
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
@@ -144,8 +147,8 @@ fn anstyle_free(text: &str) -> String {
 }
 
 #[test]
-fn what_lacks_evidence_is_shown_by_its_sentence() {
-    let mut run = sample::invalid();
+fn anomaly_without_evidence_shows_only_summary() {
+    let mut run = sample::invalid_verdict();
     run.evidence = Evidence::default();
     run.nodes.clear();
     let text = run_report(&run, PLAIN);
@@ -156,8 +159,8 @@ fn what_lacks_evidence_is_shown_by_its_sentence() {
 }
 
 #[test]
-fn nodes_that_wrote_the_same_are_shown_once() {
-    let mut run = sample::invalid();
+fn identical_stderr_is_shown_once() {
+    let mut run = sample::invalid_verdict();
     let failed = run.nodes[2].clone();
     run.nodes = (0..5)
         .map(|n| NodeReport {
@@ -174,17 +177,21 @@ fn nodes_that_wrote_the_same_are_shown_once() {
 }
 
 #[test]
-fn shrink_is_suggested_only_for_a_failed_run_that_can_be_shrunk() {
+fn suggests_shrink_only_for_shrinkable_failures() {
     let in_dir = |dir: &str| VerdictDocument {
         run_dir: dir.to_owned(),
-        ..sample::invalid()
+        ..sample::invalid_verdict()
     };
     for (dir, argument) in [("runs/a", "runs/a"), ("my runs/a", "'my runs/a'")] {
         let text = run_report(&in_dir(dir), PLAIN);
         let footer = format!("\nShrink:   splitbrain shrink {argument}\n");
         assert!(text.ends_with(&footer), "{text}");
     }
-    for run in [sample::valid(), sample::cluster(), in_dir("runs/a-shrunk")] {
+    for run in [
+        sample::valid_verdict(),
+        sample::cluster_verdict(),
+        in_dir("runs/a-shrunk"),
+    ] {
         assert!(!run_report(&run, PLAIN).contains("Shrink:"));
     }
 }
@@ -192,9 +199,17 @@ fn shrink_is_suggested_only_for_a_failed_run_that_can_be_shrunk() {
 #[test]
 fn reports_start_with_the_verdict_and_name_the_workload() {
     for (run, label, name) in [
-        (sample::valid(), "PASS: ", "\nWorkload g-counter: "),
-        (sample::invalid(), "FAIL: ", "\nWorkload g-counter: "),
-        (sample::cluster(), "FAIL: ", "\nScenario static-files: "),
+        (sample::valid_verdict(), "PASS: ", "\nWorkload g-counter: "),
+        (
+            sample::invalid_verdict(),
+            "FAIL: ",
+            "\nWorkload g-counter: ",
+        ),
+        (
+            sample::cluster_verdict(),
+            "FAIL: ",
+            "\nScenario static-files: ",
+        ),
     ] {
         for text in [run_report(&run, PLAIN), full_run_report(&run, PLAIN)] {
             assert!(text.starts_with(label) && text.contains(name), "{text}");
@@ -203,7 +218,7 @@ fn reports_start_with_the_verdict_and_name_the_workload() {
 }
 
 #[test]
-fn a_list() {
+fn list_table() {
     let rows = [
         ["echo", "Each node echoes the request back to the client"],
         [
@@ -212,5 +227,5 @@ fn a_list() {
         ],
     ];
     let rows: Vec<Vec<&str>> = rows.iter().map(|row| row.to_vec()).collect();
-    insta::assert_snapshot!(list(&["name", "title"], &rows, PLAIN));
+    insta::assert_snapshot!(render_list(&["name", "title"], &rows, PLAIN));
 }

@@ -1,66 +1,68 @@
-//! The layout of a timeline.
+//! Computes the horizontal positions of the operations in a timeline.
 
 use std::ops::Range;
 
-use super::{Timeline, label, width_of};
-use crate::document::CheckedOp;
+use super::{Timeline, display_width, label};
+use crate::document::WitnessOp;
 
-/// Number of letters reserved for the mark of an indeterminate operation.
-const OPEN_MARK: usize = 4;
+/// Width reserved for the marker of an indeterminate operation.
+const INDETERMINATE_MARKER_CHARS: usize = 4;
 
 /// The layout of a part of the timeline, in the units of the renderer.
 pub(super) struct Layout<'a> {
     /// The operations in order of invocation.
     pub(super) bars: Vec<Bar<'a>>,
     /// The intervals in which a process holds a lock, each with the row of the process.
-    pub(super) holds: Vec<(usize, Range<usize>)>,
+    pub(super) lock_intervals: Vec<(usize, Range<usize>)>,
     /// The processes, one per row.
     pub(super) processes: Vec<&'a str>,
     /// The total width.
     pub(super) width: usize,
 }
 
-/// An operation in the row of its process.
+/// The bar that represents one operation, in the row of its process.
 pub(super) struct Bar<'a> {
-    pub(super) op: &'a CheckedOp,
+    pub(super) op: &'a WitnessOp,
     pub(super) row: usize,
-    pub(super) from: usize,
-    /// The position of its completion, or how far it is drawn without one.
-    pub(super) to: usize,
-    /// Whether its invocation is in an earlier part.
+    pub(super) start: usize,
+    /// The position of the completion or, if there is none in this part, of the end of the bar.
+    pub(super) end: usize,
+    /// Whether the operation was invoked in an earlier part.
     pub(super) starts_earlier: bool,
-    /// Whether it continues in a later part.
+    /// Whether the operation continues in a later part.
     pub(super) ends_later: bool,
 }
 
-/// Dimensions in the units of the renderer.
-pub(super) struct Units {
+/// Spacing parameters in the units of a renderer: columns for text, pixels for SVG.
+pub(super) struct Spacing {
     /// Minimum distance between two events.
     pub(super) gap: usize,
     /// Width of a bar in addition to its label.
-    pub(super) around_label: usize,
-    /// Width of a letter.
-    pub(super) letter: usize,
+    pub(super) label_padding: usize,
+    /// Width of one character.
+    pub(super) char_width: usize,
 }
 
 impl<'a> Timeline<'a> {
-    /// The layout of the part between two events.
-    pub(super) fn layout(&self, part: &Range<usize>, units: &Units) -> Layout<'a> {
-        let is_here = |span: &Range<usize>| span.start < part.end && part.start < span.end;
-        let here: Vec<(&CheckedOp, Range<usize>)> = self
+    /// Lays out the part of the timeline between two event indices.
+    pub(super) fn layout(&self, part: &Range<usize>, spacing: &Spacing) -> Layout<'a> {
+        let overlaps_part = |span: &Range<usize>| span.start < part.end && part.start < span.end;
+        let visible: Vec<(&WitnessOp, Range<usize>)> = self
             .ops
             .iter()
             .map(|op| (*op, self.span(op)))
-            .filter(|(_, span)| is_here(span))
+            .filter(|(_, span)| overlaps_part(span))
             .collect();
-        let held = self.holds().filter(|(_, span)| is_here(span));
+        let held = self
+            .lock_intervals()
+            .filter(|(_, span)| overlaps_part(span));
         let held: Vec<(&str, Range<usize>)> = held.collect();
 
-        let at = places(&here, part, units);
-        let place = |event: usize| at[event.clamp(part.start, part.end) - part.start];
+        let positions = event_positions(&visible, part, spacing);
+        let position_of = |event: usize| positions[event.clamp(part.start, part.end) - part.start];
         let mut processes: Vec<&str> = Vec::new();
         for process in self.ops.iter().map(|op| op.process.as_str()) {
-            let mut active = here.iter().map(|(op, _)| op.process.as_str());
+            let mut active = visible.iter().map(|(op, _)| op.process.as_str());
             let is_active = active.any(|active| active == process);
             let is_active = is_active || held.iter().any(|(holder, _)| *holder == process);
             if is_active && !processes.contains(&process) {
@@ -68,41 +70,49 @@ impl<'a> Timeline<'a> {
             }
         }
         let row = |process: &str| processes.iter().position(|known| *known == process);
-        let bars = here.iter().map(|(op, span)| Bar {
+        let bars = visible.iter().map(|(op, span)| Bar {
             op,
             row: row(&op.process).unwrap_or_default(),
-            from: place(span.start),
-            to: place(span.end),
+            start: position_of(span.start),
+            end: position_of(span.end),
             starts_earlier: span.start < part.start,
             ends_later: part.end < span.end,
         });
         let holds = held.iter().map(|(process, span)| {
             let line = row(process).unwrap_or_default();
-            (line, place(span.start)..place(span.end))
+            (line, position_of(span.start)..position_of(span.end))
         });
         Layout {
             bars: bars.collect(),
-            holds: holds.collect(),
-            width: place(part.end),
+            lock_intervals: holds.collect(),
+            width: position_of(part.end),
             processes,
         }
     }
 }
 
-/// The position of each event of a part, such that all labels fit into their bars.
-fn places(here: &[(&CheckedOp, Range<usize>)], part: &Range<usize>, units: &Units) -> Vec<usize> {
-    let mut at = vec![0; part.len() + 1];
-    for event in 1..at.len() {
-        at[event] = at[event - 1] + units.gap;
-        for (op, span) in here {
+/// Returns the position of each event in `part`, chosen so that every label fits in its bar.
+fn event_positions(
+    visible: &[(&WitnessOp, Range<usize>)],
+    part: &Range<usize>,
+    spacing: &Spacing,
+) -> Vec<usize> {
+    let mut positions = vec![0; part.len() + 1];
+    for event in 1..positions.len() {
+        positions[event] = positions[event - 1] + spacing.gap;
+        for (op, span) in visible {
             if span.end.min(part.end) == part.start + event {
-                let from = at[span.start.max(part.start) - part.start];
-                let open = if op.end_line.is_none() { OPEN_MARK } else { 0 };
-                let letters = width_of(&label(op)) + open;
-                let needs = letters * units.letter + units.around_label;
-                at[event] = at[event].max(from + needs);
+                let from = positions[span.start.max(part.start) - part.start];
+                let marker = if op.end_line.is_none() {
+                    INDETERMINATE_MARKER_CHARS
+                } else {
+                    0
+                };
+                let chars = display_width(&label(op)) + marker;
+                let min_width = chars * spacing.char_width + spacing.label_padding;
+                positions[event] = positions[event].max(from + min_width);
             }
         }
     }
-    at
+    positions
 }

@@ -1,5 +1,7 @@
-//! The timeline of operations: one row per process, events in the order of the history. Distances
-//! only show that order, so that every label has room.
+//! Draws a timeline of operations, with one row per process.
+//!
+//! The horizontal axis shows the order of events in the history. It is not to scale: events are
+//! spaced so that every label fits.
 
 mod layout;
 mod picture;
@@ -7,86 +9,89 @@ mod svg;
 #[cfg(test)]
 mod tests;
 
-pub(super) use picture::picture;
-pub(super) use svg::svg;
+pub(super) use picture::render_ascii;
+pub(super) use svg::render_svg;
 
 use std::ops::Range;
 
-use super::text::width_of;
-use crate::document::CheckedOp;
-use layout::{Bar, Layout, Units};
+use super::text::display_width;
+use crate::document::WitnessOp;
+use layout::{Bar, Layout, Spacing};
 
-/// Maximum number of operations drawn: those that the explanation mentions, then the last others.
+/// Maximum number of operations drawn. Those that the explanation mentions have priority, followed
+/// by the most recent ones.
 const MAX_OPS: usize = 24;
 
-/// Maximum length of the operation in a label, in characters.
-const MAX_LABEL: usize = 28;
+/// Maximum length of the operation text in a label.
+const MAX_LABEL_CHARS: usize = 28;
 
-/// The operations drawn, and their events (invocations and completions), numbered from 0.
+/// The operations to draw and their events (invocations and completions), which are indexed from 0.
 struct Timeline<'a> {
-    ops: Vec<&'a CheckedOp>,
+    ops: Vec<&'a WitnessOp>,
     /// Number of operations that are not drawn.
-    left_out: usize,
-    /// The line of each event in the history.
+    omitted: usize,
+    /// The history line number of each event, in ascending order.
     events: Vec<u32>,
-    /// The right end: the last event, or one more if that is an invocation.
-    last: usize,
+    /// The index of the right edge: that of the last event, plus one if that event is an
+    /// invocation.
+    end: usize,
 }
 
 impl<'a> Timeline<'a> {
-    fn of(ops: &'a [CheckedOp]) -> Self {
-        let drawn = drawn(ops);
-        let lines = |op: &&CheckedOp| std::iter::once(op.line).chain(op.end_line);
-        let mut events: Vec<u32> = drawn.iter().flat_map(lines).collect();
+    fn new(ops: &'a [WitnessOp]) -> Self {
+        let selected = select_ops(ops);
+        let lines = |op: &&WitnessOp| std::iter::once(op.line).chain(op.end_line);
+        let mut events: Vec<u32> = selected.iter().flat_map(lines).collect();
         events.sort_unstable();
         events.dedup();
-        // An invocation at the end needs room behind it.
-        let is_invocation = |line: &u32| drawn.iter().any(|op| op.line == *line);
-        let ends_open = events.last().is_some_and(is_invocation);
+        // A trailing invocation needs space for its bar.
+        let is_invocation = |line: &u32| selected.iter().any(|op| op.line == *line);
+        let ends_with_invocation = events.last().is_some_and(is_invocation);
         Self {
-            left_out: ops.len() - drawn.len(),
-            ops: drawn,
-            last: (events.len() + usize::from(ends_open)).saturating_sub(1),
+            omitted: ops.len() - selected.len(),
+            ops: selected,
+            end: (events.len() + usize::from(ends_with_invocation)).saturating_sub(1),
             events,
         }
     }
 
-    fn number(&self, line: u32) -> usize {
+    fn event_index(&self, line: u32) -> usize {
         self.events.binary_search(&line).unwrap_or_default()
     }
 
-    /// The events of invocation and completion. An indeterminate operation extends to the next
-    /// invocation of its process, or to the right end.
-    fn span(&self, op: &CheckedOp) -> Range<usize> {
+    /// Returns the event indices from the invocation of `op` to its completion. An indeterminate
+    /// operation extends to the next invocation of its process, or to the right edge.
+    fn span(&self, op: &WitnessOp) -> Range<usize> {
         let next = || {
-            self.next(op)
-                .map_or(self.last, |next| self.number(next.line))
+            self.next_op(op)
+                .map_or(self.end, |next| self.event_index(next.line))
         };
-        let end = op.end_line.map_or_else(next, |line| self.number(line));
-        self.number(op.line)..end
+        let end = op.end_line.map_or_else(next, |line| self.event_index(line));
+        self.event_index(op.line)..end
     }
 
-    /// The next operation of the same process.
-    fn next(&self, op: &CheckedOp) -> Option<&CheckedOp> {
+    /// Returns the next operation of the same process.
+    fn next_op(&self, op: &WitnessOp) -> Option<&WitnessOp> {
         let mut ops = self.ops.iter().copied();
         ops.find(|next| next.process == op.process && next.line > op.line)
     }
 
-    /// The processes that held a lock, each with the interval: from the completion of its `acquire`
-    /// to its next invocation.
-    fn holds(&self) -> impl Iterator<Item = (&'a str, Range<usize>)> {
-        let acquired = |op: &CheckedOp| op.op.starts_with("acquire") && !op.has_failed;
+    /// Returns the intervals during which a process held a lock. Each one runs from the completion
+    /// of `acquire` to the next invocation of that process.
+    fn lock_intervals(&self) -> impl Iterator<Item = (&'a str, Range<usize>)> {
+        let acquired = |op: &WitnessOp| op.op.starts_with("acquire") && !op.has_failed;
         self.ops.iter().filter_map(move |op| {
-            let from = self.number(op.end_line.filter(|_| acquired(op))?);
-            let next = self.next(op);
-            let to = next.map_or(self.last, |next| self.number(next.line));
+            let from = self.event_index(op.end_line.filter(|_| acquired(op))?);
+            let next = self.next_op(op);
+            let to = next.map_or(self.end, |next| self.event_index(next.line));
             Some((op.process.as_str(), from..to))
         })
     }
 
-    /// Splits a timeline that is too wide into parts, where the fewest operations are open.
-    fn parts(&self, fits: impl Fn(Range<usize>) -> bool) -> Vec<Range<usize>> {
-        let open = |at: usize| {
+    /// Splits the timeline into parts that satisfy `fits`, cutting where the fewest operations are
+    /// pending.
+    fn split(&self, fits: impl Fn(Range<usize>) -> bool) -> Vec<Range<usize>> {
+        let pending_at = |at: usize| {
             let spans = self.ops.iter().map(|op| self.span(op));
             spans
                 .filter(|span| span.start < at && at < span.end)
@@ -94,12 +99,12 @@ impl<'a> Timeline<'a> {
         };
         let mut parts = Vec::new();
         let mut from = 0;
-        while from < self.last {
-            let most = (from + 1..=self.last).rfind(|to| fits(from..*to));
-            let most = most.unwrap_or(from + 1);
-            let half = from + (most - from).div_ceil(2);
-            let to = (half..=most).min_by_key(|to| (open(*to), most - to));
-            let to = to.filter(|_| most < self.last).unwrap_or(most);
+        while from < self.end {
+            let max_end = (from + 1..=self.end).rfind(|to| fits(from..*to));
+            let max_end = max_end.unwrap_or(from + 1);
+            let half = from + (max_end - from).div_ceil(2);
+            let to = (half..=max_end).min_by_key(|to| (pending_at(*to), max_end - to));
+            let to = to.filter(|_| max_end < self.end).unwrap_or(max_end);
             parts.push(from..to);
             from = to;
         }
@@ -107,26 +112,27 @@ impl<'a> Timeline<'a> {
     }
 }
 
-fn drawn(ops: &[CheckedOp]) -> Vec<&CheckedOp> {
+fn select_ops(ops: &[WitnessOp]) -> Vec<&WitnessOp> {
     let explained = ops.iter().filter(|op| op.is_told).count();
-    let mut room = MAX_OPS.saturating_sub(explained);
-    let mut drawn: Vec<&CheckedOp> = ops
+    let mut remaining = MAX_OPS.saturating_sub(explained);
+    let mut selected: Vec<&WitnessOp> = ops
         .iter()
         .rev()
         .filter(|op| {
-            let is_drawn = op.is_told || room > 0;
-            room -= usize::from(!op.is_told && room > 0);
-            is_drawn
+            let is_selected = op.is_told || remaining > 0;
+            remaining -= usize::from(!op.is_told && remaining > 0);
+            is_selected
         })
         .take(MAX_OPS)
         .collect();
-    drawn.reverse();
-    drawn
+    selected.reverse();
+    selected
 }
 
-/// Labels a bar with the name that sentences and tables use for the operation: `op 5: read 1`.
-fn label(op: &CheckedOp) -> String {
-    match op.op.char_indices().nth(MAX_LABEL) {
+/// Returns the label of a bar, such as `op 5: read 1`. Explanations and tables use the same
+/// operation number.
+fn label(op: &WitnessOp) -> String {
+    match op.op.char_indices().nth(MAX_LABEL_CHARS) {
         Some((end, _)) => format!("op {}: {}…", op.line, &op.op[..end]),
         None => format!("op {}: {}", op.line, op.op),
     }

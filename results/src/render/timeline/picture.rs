@@ -1,91 +1,97 @@
-//! The timeline as text, in the checker's diagram notation with an `op N:` prefix in each bar.
+//! Renders a timeline as text, in the checker's diagram notation with an `op N:` prefix in each
+//! bar.
 
-use super::{Bar, Layout, Timeline, Units, label, width_of};
-use crate::document::CheckedOp;
-use crate::render::text::counted;
+use super::{Bar, Layout, Spacing, Timeline, display_width, label};
+use crate::document::WitnessOp;
+use crate::render::text::pluralize;
 
-/// `|- op 3: write 1 -|`
-const WIDE: Units = Units {
+/// Spacing for bars like `|- op 3: write 1 -|`.
+const WIDE: Spacing = Spacing {
     gap: 2,
-    around_label: 5,
-    letter: 1,
+    label_padding: 5,
+    char_width: 1,
 };
 
-/// `|op 3: write 1|`
-const NARROW: Units = Units {
+/// Spacing for bars like `|op 3: write 1|`.
+const NARROW: Spacing = Spacing {
     gap: 2,
-    around_label: 1,
-    letter: 1,
+    label_padding: 1,
+    char_width: 1,
 };
 
-/// Width of what may follow the last event: `-x`
-const BEHIND: usize = 2;
+/// Columns reserved after the last event, for the `-x` marker of a failed operation.
+const RIGHT_MARGIN: usize = 2;
 
-/// A timeline as text.
-pub(in super::super) struct Picture {
-    /// One line per process; an empty line between parts.
+/// A timeline rendered as text.
+pub(in super::super) struct AsciiTimeline {
+    /// One line per process. Parts are separated by a blank line.
     pub(in super::super) lines: String,
-    /// The legend of its signs, as far as they occur.
-    pub(in super::super) signs: String,
+    /// The legend for the markers that occur in `lines`. Empty if there is nothing to explain.
+    pub(in super::super) legend: String,
 }
 
-/// Draws the timeline in this width: with wide bars, with narrow bars, or in parts.
-pub(in super::super) fn picture(ops: &[CheckedOp], columns: usize) -> Picture {
-    let time = Timeline::of(ops);
-    let names = time.ops.iter().map(|op| width_of(&op.process));
+/// Renders `ops` as a text timeline that is at most `columns` wide. Tries wide bars first, then
+/// narrow bars, and otherwise splits the timeline into parts.
+pub(in super::super) fn render_ascii(ops: &[WitnessOp], columns: usize) -> AsciiTimeline {
+    let timeline = Timeline::new(ops);
+    let names = timeline.ops.iter().map(|op| display_width(&op.process));
     let margin = names.max().unwrap_or_default() + 2;
-    let room = columns.saturating_sub(margin + BEHIND);
-    let whole = 0..time.last;
-    let width = |units| time.layout(&whole, units).width;
-    let (units, parts) = match [&WIDE, &NARROW]
+    let available = columns.saturating_sub(margin + RIGHT_MARGIN);
+    let whole = 0..timeline.end;
+    let width = |spacing| timeline.layout(&whole, spacing).width;
+    let (spacing, parts) = match [&WIDE, &NARROW]
         .into_iter()
-        .find(|units| width(units) <= room)
+        .find(|spacing| width(spacing) <= available)
     {
-        Some(units) => (units, vec![whole]),
+        Some(spacing) => (spacing, vec![whole]),
         None => {
-            let fits = |part| time.layout(&part, &WIDE).width <= room;
-            (&WIDE, time.parts(fits))
+            let fits = |part| timeline.layout(&part, &WIDE).width <= available;
+            (&WIDE, timeline.split(fits))
         }
     };
-    let layouts = parts.iter().map(|part| time.layout(part, units));
+    let layouts = parts.iter().map(|part| timeline.layout(part, spacing));
     let layouts: Vec<Layout<'_>> = layouts.collect();
-    let lines = layouts.iter().map(|layout| drawn(layout, units, margin));
-    Picture {
+    let lines = layouts
+        .iter()
+        .map(|layout| render_part(layout, spacing, margin));
+    AsciiTimeline {
         lines: lines.collect::<Vec<_>>().join("\n"),
-        signs: signs(&time, &layouts),
+        legend: render_legend(&timeline, &layouts),
     }
 }
 
-fn signs(time: &Timeline<'_>, layouts: &[Layout<'_>]) -> String {
-    let has = |is: fn(&CheckedOp) -> bool| time.ops.iter().any(|op| is(op));
-    let signs = [
+fn render_legend(timeline: &Timeline<'_>, layouts: &[Layout<'_>]) -> String {
+    let has = |predicate: fn(&WitnessOp) -> bool| timeline.ops.iter().any(|op| predicate(op));
+    let entries = [
         (
-            layouts.iter().any(|layout| !layout.holds.is_empty()),
+            layouts
+                .iter()
+                .any(|layout| !layout.lock_intervals.is_empty()),
             "`==` lock held",
         ),
         (layouts.len() > 1, "`>` continues below"),
         (has(|op| op.end_line.is_none()), "`...` indeterminate"),
         (has(|op| op.has_failed), "`x` failed"),
     ];
-    let signs = signs.iter().filter(|(is_there, _)| *is_there);
-    let mut signs: Vec<String> = signs.map(|(_, sign)| (*sign).to_owned()).collect();
-    if time.left_out > 0 {
-        let earlier = counted(time.left_out as u64, "earlier operation");
-        signs.push(format!("{earlier} not shown"));
+    let entries = entries.iter().filter(|(is_used, _)| *is_used);
+    let mut entries: Vec<String> = entries.map(|(_, entry)| (*entry).to_owned()).collect();
+    if timeline.omitted > 0 {
+        let earlier = pluralize(timeline.omitted as u64, "earlier operation");
+        entries.push(format!("{earlier} not shown"));
     }
-    match signs.is_empty() {
+    match entries.is_empty() {
         true => String::new(),
-        false => format!("Legend: {}", signs.join(", ")),
+        false => format!("Legend: {}", entries.join(", ")),
     }
 }
 
-fn drawn(layout: &Layout<'_>, units: &Units, margin: usize) -> String {
+fn render_part(layout: &Layout<'_>, spacing: &Spacing, margin: usize) -> String {
     let bars = layout
         .bars
         .iter()
-        .map(|bar| (bar.row, bar.from, bar_of(bar, units)));
-    // Only between the ends of two bars, which are drawn already.
-    let holds = layout.holds.iter().map(|(row, held)| {
+        .map(|bar| (bar.row, bar.start, render_bar(bar, spacing)));
+    // A lock interval fills only the gap between two bars, which draw their own end markers.
+    let holds = layout.lock_intervals.iter().map(|(row, held)| {
         let length = held.len().saturating_sub(1);
         (*row, held.start + 1, "=".repeat(length))
     });
@@ -95,27 +101,27 @@ fn drawn(layout: &Layout<'_>, units: &Units, margin: usize) -> String {
     let mut rows: Vec<String> = names.map(|name| format!("{name}:")).collect();
     for (row, from, piece) in pieces {
         let row = &mut rows[row];
-        let blanks = (margin + from).saturating_sub(width_of(row));
+        let blanks = (margin + from).saturating_sub(display_width(row));
         *row += &(" ".repeat(blanks) + &piece);
     }
     rows.iter().map(|row| format!("{row}\n")).collect()
 }
 
-fn bar_of(bar: &Bar<'_>, units: &Units) -> String {
+fn render_bar(bar: &Bar<'_>, spacing: &Spacing) -> String {
     let begin = if bar.starts_earlier { '>' } else { '|' };
     let label = label(bar.op);
-    let mut text = if units.around_label == NARROW.around_label {
+    let mut text = if spacing.label_padding == NARROW.label_padding {
         format!("{begin}{label}")
     } else {
         format!("{begin}- {label} ")
     };
-    let (end, behind) = match bar.op.end_line {
+    let (end, overhang) = match bar.op.end_line {
         _ if bar.ends_later => (">", 1),
         None => ("...", 0),
         Some(_) if bar.op.has_failed => ("-x", 2),
         Some(_) => ("|", 1),
     };
-    let rest = (bar.to + behind - bar.from).saturating_sub(width_of(&text) + end.len());
+    let rest = (bar.end + overhang - bar.start).saturating_sub(display_width(&text) + end.len());
     text += &"-".repeat(rest);
     text + end
 }

@@ -1,14 +1,15 @@
-//! Pictures parse as the same history; drawings and pages are small and self-contained.
+//! Tests that text timelines parse back to the same history, and that SVG and HTML output is small
+//! and self-contained.
 
 use checker::Verdict;
-use checker::recorded::read_notation;
+use checker::recorded::read_diagram;
 
-use super::{picture, svg, width_of};
-use crate::document::{CheckDocument, CheckedOp, check};
+use super::{display_width, render_ascii, render_svg};
+use crate::document::{CheckDocument, WitnessOp, check};
 use crate::render::history_page;
 
-fn op(line: u32, end_line: Option<u32>, process: &str, op: &str) -> CheckedOp {
-    CheckedOp {
+fn op(line: u32, end_line: Option<u32>, process: &str, op: &str) -> WitnessOp {
+    WitnessOp {
         line,
         end_line,
         process: process.to_owned(),
@@ -18,7 +19,7 @@ fn op(line: u32, end_line: Option<u32>, process: &str, op: &str) -> CheckedOp {
     }
 }
 
-fn some() -> Vec<CheckedOp> {
+fn sample_ops() -> Vec<WitnessOp> {
     vec![
         op(1, Some(2), "3", "write 0"),
         op(3, Some(7), "0", "write 1"),
@@ -29,28 +30,28 @@ fn some() -> Vec<CheckedOp> {
 }
 
 #[test]
-fn a_picture_is_read_back_as_the_same_history() {
-    let drawn = picture(&some(), 100);
-    insta::assert_snapshot!(drawn.lines, @r"
+fn text_timeline_round_trips() {
+    let wide = render_ascii(&sample_ops(), 100);
+    insta::assert_snapshot!(wide.lines, @r"
     3:  |- op 1: write 0 --x                      |- op 9: read 1 -|
     0:                      |- op 3: write 1 -| |- op 8: read 2 -----|
     12:                       |- op 5: write 2 -------------------...
     ");
-    let signs = "Legend: `...` indeterminate, `x` failed";
-    assert_eq!(drawn.signs, signs);
+    let legend = "Legend: `...` indeterminate, `x` failed";
+    assert_eq!(wide.legend, legend);
     let times = |picture: &str| {
-        let unnumbered = some().iter().fold(picture.to_owned(), |picture, op| {
+        let unnumbered = sample_ops().iter().fold(picture.to_owned(), |picture, op| {
             let name = format!("op {}: ", op.line);
             picture.replace(&name, &"-".repeat(name.len()))
         });
-        let (history, error) = read_notation(&unnumbered);
+        let (history, error) = read_diagram(&unnumbered);
         assert_eq!(error, None, "{picture}");
         let times = history.ops().iter().map(|op| (op.call, op.ret));
         times.collect::<Vec<(u32, u32)>>()
     };
     let expected = [(0, 1), (2, 4), (3, u32::MAX), (5, 9), (6, 8)];
-    assert_eq!(times(&drawn.lines), expected);
-    let narrow = picture(&some(), 64);
+    assert_eq!(times(&wide.lines), expected);
+    let narrow = render_ascii(&sample_ops(), 64);
     insta::assert_snapshot!(narrow.lines, @r"
     3:  |op 1: write 0-x                  |op 9: read 1|
     0:                  |op 3: write 1| |op 8: read 2----|
@@ -60,8 +61,8 @@ fn a_picture_is_read_back_as_the_same_history() {
 }
 
 #[test]
-fn a_picture_that_is_too_wide_goes_on_below() {
-    let ops: Vec<CheckedOp> = (0..9)
+fn wide_timeline_is_split_into_parts() {
+    let ops: Vec<WitnessOp> = (0..9)
         .map(|n| {
             op(
                 2 * n + 2,
@@ -72,7 +73,7 @@ fn a_picture_that_is_too_wide_goes_on_below() {
         })
         .chain([op(1, Some(40), "7", "read 8000")])
         .collect();
-    let picture = picture(&ops, 78);
+    let picture = render_ascii(&ops, 78);
     insta::assert_snapshot!(picture.lines, @r"
     0:   |- op 2: write 0000 -|
     1:                          |- op 4: write 1000 -|
@@ -89,11 +90,11 @@ fn a_picture_that_is_too_wide_goes_on_below() {
     2:                                                 |- op 18: write 8000 -|
     7: >- op 1: read 8000 -----------------------------------------------------|
     ");
-    assert_eq!(picture.signs, "Legend: `>` continues below");
+    assert_eq!(picture.legend, "Legend: `>` continues below");
 }
 
 #[test]
-fn pictures_fit_and_have_every_operation() {
+fn text_timeline_fits_and_shows_every_op() {
     for count in 1..=24 {
         for overlap in [1, 2, 5, 50] {
             for columns in [58, 78, 118] {
@@ -107,52 +108,55 @@ fn pictures_fit_and_have_every_operation() {
                         &format!("write {n}{}", "0".repeat(40)),
                     )
                 });
-                let ops: Vec<CheckedOp> = ops.collect();
-                let picture = picture(&ops, columns);
-                let widest = picture.lines.lines().map(width_of).max();
+                let ops: Vec<WitnessOp> = ops.collect();
+                let picture = render_ascii(&ops, columns);
+                let widest = picture.lines.lines().map(display_width).max();
                 assert!(
                     widest <= Some(columns),
                     "{widest:?} {columns}\n{}",
                     picture.lines
                 );
-                assert_eq!(picture.lines.matches('|').count(), ops.len() + ended(&ops));
+                assert_eq!(
+                    picture.lines.matches('|').count(),
+                    ops.len() + count_ok_ops(&ops)
+                );
             }
         }
     }
 }
 
-fn ended(ops: &[CheckedOp]) -> usize {
+fn count_ok_ops(ops: &[WitnessOp]) -> usize {
     ops.iter()
         .filter(|op| op.end_line.is_some() && !op.has_failed)
         .count()
 }
 
 #[test]
-fn the_time_in_which_a_lock_is_held_is_drawn() {
+fn draws_lock_intervals() {
     let ops = [
         op(1, Some(2), "0", "acquire"),
         op(3, Some(4), "1", "acquire"),
         op(5, Some(6), "0", "release"),
     ];
-    let picture = picture(&ops, 78);
+    let picture = render_ascii(&ops, 78);
     insta::assert_snapshot!(picture.lines, @r"
     0: |- op 1: acquire -|=====================|- op 5: release -|
     1:                     |- op 3: acquire -|===================
     ");
-    assert_eq!(picture.signs, "Legend: `==` lock held");
-    assert_eq!(svg(&ops).into_string().matches(">held<").count(), 2);
+    assert_eq!(picture.legend, "Legend: `==` lock held");
+    assert_eq!(render_svg(&ops).into_string().matches(">held<").count(), 2);
 }
 
 #[test]
-fn every_operation_is_drawn_with_its_number() {
-    let drawing = svg(&some()).into_string();
+fn svg_labels_every_op() {
+    let drawing = render_svg(&sample_ops()).into_string();
     assert_eq!(drawing.matches("<rect").count(), 5);
     assert_eq!(drawing.matches("class=\"told\"").count(), 2);
     assert!(drawing.contains("<title>op 5: write 2 (indeterminate)</title>"));
 }
 
-/// The page on 30 violations with these operations.
-fn page(ops: Vec<CheckedOp>, text: &str) -> String {
+/// Renders the HTML report for 30 violations, each of which involves `ops`.
+fn page(ops: Vec<WitnessOp>, text: &str) -> String {
     let violation = check::Violation {
         kind: "no-order".to_owned(),
         key: Some(text.to_owned()),
@@ -160,7 +164,7 @@ fn page(ops: Vec<CheckedOp>, text: &str) -> String {
         steps: vec![text.to_owned(); ops.len()],
         ops,
     };
-    let level = check::LevelRow {
+    let level = check::LevelVerdict {
         level: "causal".to_owned(),
         verdict: Verdict::Invalid,
         why: text.to_owned(),
@@ -193,7 +197,7 @@ fn page(ops: Vec<CheckedOp>, text: &str) -> String {
 }
 
 #[test]
-fn a_page_is_small_and_escaped_however_long_histories_and_values_are() {
+fn html_report_is_bounded_and_escaped() {
     let many = (0..10_000).map(|n| op(2 * n + 1, Some(2 * n + 2), "0", "write \"<b>\""));
     let long = page(many.collect(), "why");
     assert!(long.len() < 100_000, "{}", long.len());

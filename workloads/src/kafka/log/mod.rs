@@ -1,94 +1,95 @@
-//! `log`: each message has one offset, and polls return the messages of a key in order and without
-//! a gap, although perhaps late.
+//! The `log` check: each message has exactly one offset, and polls return a key's messages in order
+//! without skipping any. Messages may become visible late.
 //!
-//! A poll says where it begins, so it is judged by itself against all that is known of its log.
-//! Offsets are keys of sorted maps: their size and their gaps cost nothing, and n offsets in
-//! answers take `O(n log n)`.
+//! Each poll states its starting offset, so it can be checked independently against everything
+//! known about its log. Offsets are stored in sorted maps, so large or sparse offsets cost nothing
+//! extra. Checking `n` offsets takes `O(n log n)` time.
 
 mod one_log;
 
 use std::collections::BTreeMap;
 
-use checker::run::{CheckResult, Findings, Invocation, Operation};
+use checker::run::{AnomalyCollector, CheckResult, Invocation, Operation};
 
 use super::wire::{self, POLL, SEND};
 use crate::monitor::Monitor;
-use one_log::Log;
+use one_log::KeyLog;
 
-const NAME: &str = "log";
+const CHECK_NAME: &str = "log";
 
-/// See the module.
+/// Checks the sends and polls of all keys.
 #[derive(Debug, Default)]
 pub(super) struct LogCheck {
-    logs: BTreeMap<String, Log>,
-    /// The anomalies that are certain at once.
-    found: Findings,
-    /// Number of messages in the answers to polls.
-    polled: u64,
+    logs: BTreeMap<String, KeyLog>,
+    /// The anomalies that were detected as the operations completed.
+    anomalies: AnomalyCollector,
+    /// Total number of messages that polls returned.
+    polled_count: u64,
     is_interrupted: bool,
 }
 
-fn log<'a>(logs: &'a mut BTreeMap<String, Log>, key: &str) -> &'a mut Log {
-    logs.entry(key.to_owned()).or_insert_with(|| Log::new(key))
+fn get_or_create_log<'a>(logs: &'a mut BTreeMap<String, KeyLog>, key: &str) -> &'a mut KeyLog {
+    logs.entry(key.to_owned())
+        .or_insert_with(|| KeyLog::new(key))
 }
 
 impl Monitor for LogCheck {
     fn name(&self) -> &'static str {
-        NAME
+        CHECK_NAME
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
         if op.f == SEND {
-            log(&mut self.logs, wire::key(op.key.as_ref())).invoke_send(op);
+            get_or_create_log(&mut self.logs, wire::key_str(op.key.as_ref())).on_send_invoke(op);
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let (asked, result) = (&op.invocation.value, &op.completion.value);
+        let (argument, result) = (&op.invocation.value, &op.completion.value);
         if op.invocation.f == SEND {
-            let key = wire::key(op.invocation.key.as_ref());
-            log(&mut self.logs, key).complete_send(op, &mut self.found);
+            let key = wire::key_str(op.invocation.key.as_ref());
+            get_or_create_log(&mut self.logs, key).on_send_complete(op, &mut self.anomalies);
         } else if op.invocation.f == POLL && op.is_ok() {
             for key in wire::keys(result) {
-                let from = asked[key].as_u64().unwrap_or(0);
-                self.polled += result[key].as_array().map_or(0, Vec::len) as u64;
-                log(&mut self.logs, key).poll(from, op, &mut self.found);
+                let from = argument[key].as_u64().unwrap_or(0);
+                self.polled_count += result[key].as_array().map_or(0, Vec::len) as u64;
+                get_or_create_log(&mut self.logs, key).on_poll(from, op, &mut self.anomalies);
             }
-            for key in wire::keys(asked).filter(|_| op.invocation.is_final) {
-                log(&mut self.logs, key).poll_finally(op);
+            for key in wire::keys(argument).filter(|_| op.invocation.is_final) {
+                get_or_create_log(&mut self.logs, key).on_final_poll(op);
             }
         }
     }
 
-    fn interrupted(&mut self) {
+    fn on_interrupt(&mut self) {
         self.is_interrupted = true;
     }
 
     fn is_violated(&self) -> bool {
-        !self.found.is_empty()
+        !self.anomalies.is_empty()
     }
 
     fn has_converged(&self) -> bool {
-        self.is_violated() || self.logs.values().all(Log::is_all_polled)
+        self.is_violated() || self.logs.values().all(KeyLog::is_fully_polled)
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut findings = std::mem::take(&mut self.found);
+        let mut anomalies = std::mem::take(&mut self.anomalies);
         for log in self.logs.values() {
-            log.find_aborted_and_skipped(&mut findings);
+            log.find_aborted_and_skipped(&mut anomalies);
         }
         for log in self.logs.values().filter(|_| !self.is_interrupted) {
-            log.find_unpolled(&mut findings);
+            log.find_unpolled(&mut anomalies);
         }
-        if findings.is_empty() && !self.has_converged() {
-            let doubt = "No anomaly was found, but the final polls did not reach every message.";
-            return CheckResult::unknown(NAME, doubt);
+        if anomalies.is_empty() && !self.has_converged() {
+            let reason = "No anomaly was found, but the final polls did not reach every message.";
+            return CheckResult::unknown(CHECK_NAME, reason);
         }
-        let all = "Every acknowledged message was polled in order, at exactly one offset.";
-        findings
-            .into_result(NAME, all)
-            .if_tested(self.polled, "no poll returned a message")
-            .with_figure("keys", self.logs.len())
-            .with_figure("polled", self.polled)
+        let pass_summary = "Every acknowledged message was polled in order, at exactly one offset.";
+        anomalies
+            .into_result(CHECK_NAME, pass_summary)
+            .require_coverage(self.polled_count, "no poll returned a message")
+            .with_stat("keys", self.logs.len())
+            .with_stat("polled", self.polled_count)
     }
 }

@@ -1,49 +1,51 @@
-//! What sends and polls have shown of the log of one key, and what contradicts it.
+//! Reconstructs the log of one key from sends and polls, and detects contradictions.
 
 use std::collections::BTreeMap;
 
-use checker::canonical;
-use checker::run::{Anomaly, Findings, Invocation, Operation};
+use checker::canonical_json;
+use checker::run::{Anomaly, AnomalyCollector, Invocation, Operation};
 use protocol::number;
 use rustc_hash::FxHashMap;
 
-use crate::kafka::{Witness, wire, witnessed};
+use crate::kafka::{Witness, wire, with_witnesses};
 
-/// See the module.
+/// The observed state of one key's log.
 #[derive(Debug, Default)]
-pub(super) struct Log {
+pub(super) struct KeyLog {
     key: String,
-    /// By message. Clients send none twice.
-    sends: BTreeMap<u64, Sent>,
-    /// By offset: the first message that was shown there.
+    /// The state of each sent message. Clients never send the same message twice.
+    sends: BTreeMap<u64, SendState>,
+    /// The first message that was observed at each offset.
     entries: BTreeMap<u64, Entry>,
-    /// The ranges of offsets that polls have passed over, each up to the offset that was returned.
+    /// The half-open ranges of offsets that polls have skipped. Each ends at an offset that the
+    /// poll returned.
     gaps: BTreeMap<(u64, u64), Witness>,
-    /// By process: the offset of its last acknowledged send.
+    /// The offset of each process's last acknowledged send.
     producers: FxHashMap<u64, (u64, Witness)>,
-    /// The greatest offset that a poll of the final phase has returned. These begin at 0.
-    final_reach: Option<(u64, Witness)>,
+    /// The greatest offset returned by a poll in the final phase, which reads each log from offset
+    /// 0.
+    max_final_offset: Option<(u64, Witness)>,
     /// The last poll of the final phase, if it returned nothing.
-    final_blank: Option<Witness>,
+    empty_final_poll: Option<Witness>,
 }
 
-/// What became of a message.
+/// The observed state of a sent message.
 #[derive(Debug, Default)]
-struct Sent {
-    /// The first offset at which it was shown.
-    place: Option<(u64, Witness)>,
-    /// Its send, if that certainly failed.
-    refused: Option<Witness>,
+struct SendState {
+    /// The first offset at which the message was observed.
+    offset: Option<(u64, Witness)>,
+    /// The send operation, if it definitely failed.
+    failed_send: Option<Witness>,
     is_polled: bool,
 }
 
 #[derive(Debug)]
 struct Entry {
     message: u64,
-    shown: Witness,
+    witness: Witness,
 }
 
-impl Log {
+impl KeyLog {
     pub(super) fn new(key: &str) -> Self {
         Self {
             key: key.to_owned(),
@@ -51,20 +53,21 @@ impl Log {
         }
     }
 
-    pub(super) fn invoke_send(&mut self, op: &Invocation) {
+    pub(super) fn on_send_invoke(&mut self, op: &Invocation) {
         let message = op.value.as_u64();
-        self.sends.extend(message.map(|it| (it, Sent::default())));
+        self.sends
+            .extend(message.map(|it| (it, SendState::default())));
     }
 
-    pub(super) fn complete_send(&mut self, op: &Operation, found: &mut Findings) {
-        let (Some(message), send) = (op.invocation.value.as_u64(), Witness::of(op)) else {
+    pub(super) fn on_send_complete(&mut self, op: &Operation, anomalies: &mut AnomalyCollector) {
+        let (Some(message), send) = (op.invocation.value.as_u64(), Witness::from_op(op)) else {
             return;
         };
-        let Some((key, offset, _)) = wire::sent(op) else {
-            self.sends.entry(message).or_default().refused = op.is_fail().then_some(send);
+        let Some((key, offset, _)) = wire::parse_acked_send(op) else {
+            self.sends.entry(message).or_default().failed_send = op.is_fail().then_some(send);
             return;
         };
-        let has_own_offset = self.place(message, offset, &send, found);
+        let has_own_offset = self.record_offset(message, offset, &send, anomalies);
         let last = (offset, send.clone());
         if let Some((before, earlier)) = self.producers.insert(op.invocation.process, last)
             && offset <= before
@@ -77,71 +80,89 @@ impl Log {
                 send.node
             );
             let anomaly = Anomaly::new("nonmonotonic-send", text);
-            found.note(witnessed(anomaly, &[&earlier, &send]));
+            anomalies.push(with_witnesses(anomaly, &[&earlier, &send]));
         }
     }
 
-    /// Records that an answer has a message at an offset; false if that contradicts another one.
-    fn place(&mut self, message: u64, offset: u64, shown: &Witness, found: &mut Findings) -> bool {
-        let (key, before) = (&self.key, found.count());
+    /// Records that a response reported `message` at `offset`. Returns `false` and adds an anomaly
+    /// if that contradicts an earlier response.
+    fn record_offset(
+        &mut self,
+        message: u64,
+        offset: u64,
+        observation: &Witness,
+        anomalies: &mut AnomalyCollector,
+    ) -> bool {
+        let (key, before) = (&self.key, anomalies.count());
         let entry = self.entries.entry(offset).or_insert_with(|| Entry {
             message,
-            shown: shown.clone(),
+            witness: observation.clone(),
         });
         if entry.message != message {
             let text = format!(
                 "Inconsistent offsets on key {key:?}: {} reported message {} at offset {offset}, \
                  and {} later reported message {message} at the same offset.",
-                entry.shown.node, entry.message, shown.node
+                entry.witness.node, entry.message, observation.node
             );
             let anomaly = Anomaly::new("inconsistent-offsets", text);
-            found.note(witnessed(anomaly, &[&entry.shown, shown]));
+            anomalies.push(with_witnesses(anomaly, &[&entry.witness, observation]));
         }
-        let place = &mut self.sends.entry(message).or_default().place;
-        let (first, witness) = place.get_or_insert_with(|| (offset, shown.clone()));
+        let recorded = &mut self.sends.entry(message).or_default().offset;
+        let (first, witness) = recorded.get_or_insert_with(|| (offset, observation.clone()));
         if *first != offset {
             let text = format!(
                 "Duplicate message on key {key:?}: message {message} was sent once, but {} \
                  reported it at offset {first} and {} at offset {offset}.",
-                witness.node, shown.node
+                witness.node, observation.node
             );
             let anomaly = Anomaly::new("duplicate-message", text);
-            found.note(witnessed(anomaly, &[witness, shown]));
+            anomalies.push(with_witnesses(anomaly, &[witness, observation]));
         }
-        found.count() == before
+        anomalies.count() == before
     }
 
-    /// Takes the messages of this key in the answer to a poll from an offset.
-    pub(super) fn poll(&mut self, from: u64, op: &Operation, found: &mut Findings) {
-        let (poll, mut before) = (Witness::of(op), None);
-        for (offset, message) in wire::pairs(&op.completion.value, &self.key) {
-            let next = before.map_or(from, |before: u64| before.saturating_add(1));
-            // A consumer without a position may begin anywhere: what is committed may be deleted.
+    /// Checks and records this key's messages in the response to a poll that started at offset
+    /// `from`.
+    pub(super) fn on_poll(&mut self, from: u64, op: &Operation, anomalies: &mut AnomalyCollector) {
+        let (poll, mut previous) = (Witness::from_op(op), None);
+        for (offset, message) in wire::polled_messages(&op.completion.value, &self.key) {
+            let next = previous.map_or(from, |previous: u64| previous.saturating_add(1));
+            // A poll from offset 0 may start anywhere, because committed messages may have been
+            // deleted.
             if offset > next && next > 0 {
                 let gap = self.gaps.entry((next, offset));
                 gap.or_insert_with(|| poll.clone());
             } else if offset < next {
-                found.note(self.nonmonotonic(from, before, offset, &poll));
+                anomalies.push(self.nonmonotonic_poll_anomaly(from, previous, offset, &poll));
             }
-            before = Some(offset);
-            let known = number::whole(message).and_then(|it| Some((it, self.sends.get_mut(&it)?)));
+            previous = Some(offset);
+            let known = number::to_u64(message).and_then(|it| Some((it, self.sends.get_mut(&it)?)));
             if let Some((message, sent)) = known {
                 sent.is_polled = true;
-                self.place(message, offset, &poll, found);
+                self.record_offset(message, offset, &poll, anomalies);
             } else {
                 let text = format!(
                     "Unexpected message: {} returned {} at offset {offset} of key {:?}, but no \
                      client had sent that message to this key.",
                     poll.node,
-                    canonical(message).chars().take(60).collect::<String>(),
+                    canonical_json(message).chars().take(60).collect::<String>(),
                     self.key
                 );
-                found.note(witnessed(Anomaly::new("phantom-value", text), &[&poll]));
+                anomalies.push(with_witnesses(
+                    Anomaly::new("phantom-value", text),
+                    &[&poll],
+                ));
             }
         }
     }
 
-    fn nonmonotonic(&self, from: u64, before: Option<u64>, offset: u64, poll: &Witness) -> Anomaly {
+    fn nonmonotonic_poll_anomaly(
+        &self,
+        from: u64,
+        before: Option<u64>,
+        offset: u64,
+        poll: &Witness,
+    ) -> Anomaly {
         let (node, key) = (&poll.node, &self.key);
         let text = match before {
             None => format!(
@@ -154,30 +175,38 @@ impl Log {
                  {before} in the same response. Offsets must increase."
             ),
         };
-        witnessed(Anomaly::new("nonmonotonic-poll", text), &[poll])
+        with_witnesses(Anomaly::new("nonmonotonic-poll", text), &[poll])
     }
 
-    pub(super) fn poll_finally(&mut self, op: &Operation) {
-        let last = wire::pairs(&op.completion.value, &self.key).last();
-        self.final_blank = last.is_none().then(|| Witness::of(op));
+    /// Records how far a poll in the final phase got.
+    pub(super) fn on_final_poll(&mut self, op: &Operation) {
+        let last = wire::polled_messages(&op.completion.value, &self.key).last();
+        self.empty_final_poll = last.is_none().then(|| Witness::from_op(op));
         if let Some((last, _)) = last
-            && self.final_reach.as_ref().is_none_or(|reach| reach.0 < last)
+            && self
+                .max_final_offset
+                .as_ref()
+                .is_none_or(|reach| reach.0 < last)
         {
-            self.final_reach = Some((last, Witness::of(op)));
+            self.max_final_offset = Some((last, Witness::from_op(op)));
         }
     }
 
-    /// Finds what a later answer may turn into an anomaly.
-    pub(super) fn find_aborted_and_skipped(&self, found: &mut Findings) {
+    /// Reports aborted reads and skipped messages. These are checked at the end, because they can
+    /// depend on later responses.
+    pub(super) fn find_aborted_and_skipped(&self, anomalies: &mut AnomalyCollector) {
         let key = &self.key;
         for (message, sent) in &self.sends {
-            if let (Some(send), Some((offset, poll))) = (&sent.refused, &sent.place) {
+            if let (Some(send), Some((offset, poll))) = (&sent.failed_send, &sent.offset) {
                 let text = format!(
                     "Aborted read on key {key:?}: {} returned message {message} at offset \
                      {offset}, although its send had failed with a definite error.",
                     poll.node
                 );
-                found.note(witnessed(Anomaly::new("aborted-read", text), &[send, poll]));
+                anomalies.push(with_witnesses(
+                    Anomaly::new("aborted-read", text),
+                    &[send, poll],
+                ));
             }
         }
         for ((next, returned), poll) in &self.gaps {
@@ -189,37 +218,39 @@ impl Log {
                     poll.node, entry.message
                 );
                 let anomaly = Anomaly::new("poll-skip", text);
-                found.note(witnessed(anomaly, &[&entry.shown, poll]));
+                anomalies.push(with_witnesses(anomaly, &[&entry.witness, poll]));
             }
         }
     }
 
-    /// The acknowledged messages that no poll has returned, with their offsets and sends.
-    fn unpolled(&self) -> impl Iterator<Item = (u64, &(u64, Witness))> {
+    /// Returns the acknowledged messages that no poll has returned, each with its offset and its
+    /// send operation.
+    fn unpolled_messages(&self) -> impl Iterator<Item = (u64, &(u64, Witness))> {
         let unpolled = self.sends.iter().filter(|(_, sent)| !sent.is_polled);
-        unpolled.filter_map(|(message, sent)| Some((*message, sent.place.as_ref()?)))
+        unpolled.filter_map(|(message, sent)| Some((*message, sent.offset.as_ref()?)))
     }
 
-    pub(super) fn is_all_polled(&self) -> bool {
-        self.unpolled().next().is_none()
+    pub(super) fn is_fully_polled(&self) -> bool {
+        self.unpolled_messages().next().is_none()
     }
 
-    /// Finds the acknowledged messages that are missing although final polls asked for them.
-    pub(super) fn find_unpolled(&self, found: &mut Findings) {
-        for (message, (offset, send)) in self.unpolled() {
+    /// Reports the acknowledged messages that were never returned, although the final polls covered
+    /// their offsets.
+    pub(super) fn find_unpolled(&self, anomalies: &mut AnomalyCollector) {
+        for (message, (offset, send)) in self.unpolled_messages() {
             let text = format!(
                 "Lost message on key {:?}: {} acknowledged message {message} at offset {offset}, \
                  but no poll ever returned it, although the final polls",
                 self.key, send.node
             );
-            if let Some((last, poll)) = self.final_reach.as_ref().filter(|it| it.0 > *offset) {
+            if let Some((last, poll)) = self.max_final_offset.as_ref().filter(|it| it.0 > *offset) {
                 let anomaly =
                     Anomaly::new("lost-message", format!("{text} reached offset {last}."));
-                found.note(witnessed(anomaly, &[send, poll]));
-            } else if let Some(poll) = &self.final_blank {
+                anomalies.push(with_witnesses(anomaly, &[send, poll]));
+            } else if let Some(poll) = &self.empty_final_poll {
                 let anomaly =
                     Anomaly::new("unseen-message", format!("{text} requested it repeatedly."));
-                found.note(witnessed(anomaly, &[send, poll]));
+                anomalies.push(with_witnesses(anomaly, &[send, poll]));
             }
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! A request is *completed* if it succeeds or gets a legitimate refusal, such as a failed
 //! compare-and-set. The workload's [`AvailabilityRule`] applies to the requests that `scope`
-//! selects. `--availability` replaces it with Maelstrom's rule: one share of all requests.
+//! selects. `--availability` replaces it with Maelstrom's rule: a minimum fraction of all requests.
 
 mod scope;
 mod tally;
@@ -18,38 +18,37 @@ use crate::maelstrom;
 use crate::monitor::Monitor;
 use crate::options::{Availability, RunOptions};
 use crate::workload::{AvailabilityRule, TXN_CONFLICT, Workload};
-use scope::{Conditions, Scope};
-pub(crate) use tally::Tally;
+use scope::{AvailabilityScope, FaultState};
+pub(crate) use tally::RequestTally;
 
 /// The name of the check.
 const AVAILABILITY: &str = "availability";
 
-/// A program that completes less than this share of some kind of request does no real work, and
-/// fails even with `--lenient`.
-const REAL_WORK: f64 = 0.5;
+/// The fraction of each kind of request that a program must complete to pass with `--lenient`.
+const LENIENT_THRESHOLD: f64 = 0.5;
 
 /// Returns the check for a run, or `None` if it is turned off.
-pub(super) fn monitor(workload: &Workload, options: &RunOptions) -> Option<Box<dyn Monitor>> {
+pub(super) fn new_monitor(workload: &Workload, options: &RunOptions) -> Option<Box<dyn Monitor>> {
     let rule = workload.availability.clone();
     match options.availability {
-        _ if !options.has_check(AVAILABILITY) => None,
-        Some(Availability(share)) => Some(Box::new(OverallShare {
-            share,
+        _ if !options.is_check_enabled(AVAILABILITY) => None,
+        Some(Availability(share)) => Some(Box::new(OverallMonitor {
+            threshold: share,
             rule,
-            tally: Tally::default(),
-            is_cut_short: false,
+            tally: RequestTally::default(),
+            is_interrupted: false,
         })),
         None if rule.threshold == 0.0 => None,
-        None => Some(Box::new(PerKind {
-            scope: Scope::new(&rule, options),
+        None => Some(Box::new(PerKindMonitor {
+            scope: AvailabilityScope::new(&rule, options),
             rule,
             is_lenient: options.lenient,
-            is_of_maelstrom: maelstrom::has_workload(workload),
+            is_maelstrom_workload: maelstrom::has_workload(workload),
             by_node: BTreeMap::new(),
             by_kind: BTreeMap::new(),
             without_faults: BTreeMap::new(),
-            all: Tally::default(),
-            blocked: Tally::default(),
+            all: RequestTally::default(),
+            blocked: RequestTally::default(),
             outages: BTreeMap::new(),
         })),
     }
@@ -59,35 +58,35 @@ fn error_name(op: &Operation) -> Option<&str> {
     op.completion.error.as_ref().map(|error| &*error.name)
 }
 
-/// The workload's rule. Takes `O(log n)` per operation, and `O(n)` memory for `n` pairs of a node
-/// and a kind of request.
-struct PerKind {
+/// Checks the workload's availability rule. Takes `O(log n)` time per operation and `O(n)` memory,
+/// for `n` pairs of a node and a kind of request.
+struct PerKindMonitor {
     rule: AvailabilityRule,
-    scope: Scope,
+    scope: AvailabilityScope,
     is_lenient: bool,
-    is_of_maelstrom: bool,
-    /// By kind of request and node.
-    by_node: BTreeMap<(String, String), Tally>,
-    by_kind: BTreeMap<String, Tally>,
-    /// By kind: the requests that overlap no fault.
-    without_faults: BTreeMap<String, Tally>,
-    all: Tally,
+    is_maelstrom_workload: bool,
+    /// The counts by kind of request and node.
+    by_node: BTreeMap<(String, String), RequestTally>,
+    by_kind: BTreeMap<String, RequestTally>,
+    /// The counts by kind of request, for requests that overlap no fault.
+    without_faults: BTreeMap<String, RequestTally>,
+    all: RequestTally,
     /// Timeouts during faults. Each one blocks a client for seconds, so their number understates
     /// the outage and none is tolerated.
-    blocked: Tally,
-    /// By node: the failures since its last completed request.
+    blocked: RequestTally,
+    /// The failures of each node since its last completed request.
     outages: BTreeMap<String, Outage>,
 }
 
-/// The failed requests of a node that has completed none since.
+/// The failed requests of a node since its last completed request.
 #[derive(Default)]
 struct Outage {
-    tally: Tally,
+    tally: RequestTally,
     /// Whether the node completed any request before.
     has_served: bool,
 }
 
-impl PerKind {
+impl PerKindMonitor {
     fn record(&mut self, op: &Operation) {
         // `crash` and `protocol` report these, and the end of the run is not the node's fault.
         let is_reported_elsewhere = match error_name(op) {
@@ -101,7 +100,7 @@ impl PerKind {
         let is_completed = self.rule.is_completed(op);
         let outage = self.outages.entry(op.invocation.node.clone()).or_default();
         if is_completed {
-            (outage.tally, outage.has_served) = (Tally::default(), true);
+            (outage.tally, outage.has_served) = (RequestTally::default(), true);
         }
         let Some(conditions) = self.scope.classify(op, is_completed) else {
             return;
@@ -121,20 +120,20 @@ impl PerKind {
             tally.record(op, is_completed);
         }
         match conditions {
-            Conditions::Healthy => {
+            FaultState::Healthy => {
                 let tally = self.without_faults.entry(kind.clone()).or_default();
                 tally.record(op, is_completed);
             }
-            Conditions::Faulty if error_name(op) == Some("timeout") => {
+            FaultState::Faulty if error_name(op) == Some("timeout") => {
                 self.blocked.record(op, false);
             }
-            Conditions::Faulty => {}
+            FaultState::Faulty => {}
         }
     }
 
     /// Returns an anomaly if too many of these requests failed.
-    fn violation(&self, tally: &Tally, requests: &str) -> Option<Anomaly> {
-        let healthy: u64 = self.without_faults.values().map(Tally::failed).sum();
+    fn violation(&self, tally: &RequestTally, requests: &str) -> Option<Anomaly> {
+        let healthy: u64 = self.without_faults.values().map(RequestTally::failed).sum();
         let conditions = match healthy == self.all.failed() {
             true => " with no fault active",
             false => "",
@@ -157,20 +156,21 @@ impl PerKind {
             found.extend(self.violation(&self.all, "requests"));
         }
         if found.is_empty() && self.blocked.failed() > 0 {
-            found.push(self.blocked.anomaly(
+            found.push(self.blocked.to_anomaly(
                 "Unavailable: requests timed out during a fault, but this workload requires every \
                  running node to respond even when it cannot reach the others.",
             ));
         }
         if found.is_empty() {
-            found.extend(self.silent_nodes());
+            found.extend(self.unresponsive_nodes());
         }
         found
     }
 
-    /// Returns the nodes that hang. Their clients are blocked, and send too few requests to exceed
-    /// the slack. Only a workload without leader changes fails a node that served at first.
-    fn silent_nodes(&self) -> impl Iterator<Item = Anomaly> {
+    /// Returns an anomaly for each node that hangs. Its clients are blocked, so they send too few
+    /// requests to exceed the slack. A node that responded at first only fails if the workload
+    /// promises availability under faults.
+    fn unresponsive_nodes(&self) -> impl Iterator<Item = Anomaly> {
         self.outages.iter().filter_map(|(node, outage)| {
             let headline = match (outage.has_served, outage.tally.failed()) {
                 (false, 1..) => format!("Unavailable: {node} did not complete any requests."),
@@ -179,20 +179,20 @@ impl PerKind {
                 }
                 _ => return None,
             };
-            Some(outage.tally.anomaly(&headline))
+            Some(outage.tally.to_anomaly(&headline))
         })
     }
 
-    fn does_real_work(&self) -> bool {
+    fn meets_lenient_threshold(&self) -> bool {
         let mut tallies = self.without_faults.values();
         // Maelstrom requires one success of each kind, with or without faults.
-        let has_success = |tally: &Tally| tally.failed() < tally.total();
+        let has_success = |tally: &RequestTally| tally.failed() < tally.total();
         self.by_kind.values().all(has_success)
-            && tallies.all(|tally| tally.failed() <= tally.allowed_failures(REAL_WORK))
+            && tallies.all(|tally| tally.failed() <= tally.allowed_failures(LENIENT_THRESHOLD))
     }
 }
 
-impl Monitor for PerKind {
+impl Monitor for PerKindMonitor {
     fn name(&self) -> &'static str {
         AVAILABILITY
     }
@@ -207,33 +207,37 @@ impl Monitor for PerKind {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let passed = "Nearly all requests of each type completed.";
-        let result = CheckResult::from_anomalies(AVAILABILITY, self.violations(), passed)
-            .with_figure("ok_share", self.all.completed_share());
-        match self.is_of_maelstrom && self.rule.threshold < 1.0 && self.does_real_work() {
-            true => result.with_figure(maelstrom::PASSES, "it tolerates failed requests"),
+        let pass_summary = "Nearly all requests of each type completed.";
+        let result = CheckResult::from_anomalies(AVAILABILITY, self.violations(), pass_summary)
+            .with_stat("ok_share", self.all.completed_fraction());
+        match self.is_maelstrom_workload
+            && self.rule.threshold < 1.0
+            && self.meets_lenient_threshold()
+        {
+            true => result.with_stat(maelstrom::PASS_REASON_KEY, "it tolerates failed requests"),
             false => result,
         }
     }
 }
 
-/// The rule of `--availability`: a share of all requests, whatever the faults.
-struct OverallShare {
-    share: f64,
+/// Checks the `--availability` rule: a minimum fraction of all requests must complete, regardless
+/// of faults.
+struct OverallMonitor {
+    threshold: f64,
     rule: AvailabilityRule,
-    tally: Tally,
-    /// Whether the run ended early, so that the share is not final.
-    is_cut_short: bool,
+    tally: RequestTally,
+    /// Whether the run was stopped early, so that the fraction is not final.
+    is_interrupted: bool,
 }
 
-impl Monitor for OverallShare {
+impl Monitor for OverallMonitor {
     fn name(&self) -> &'static str {
         AVAILABILITY
     }
 
     fn on_complete(&mut self, op: &Operation) {
         if error_name(op) == Some("interrupted") {
-            self.is_cut_short = true;
+            self.is_interrupted = true;
             return;
         }
         // As in Maelstrom, an aborted transaction counts against the share.
@@ -242,29 +246,29 @@ impl Monitor for OverallShare {
         self.tally.record(op, is_completed);
     }
 
-    fn interrupted(&mut self) {
-        self.is_cut_short = true;
+    fn on_interrupt(&mut self) {
+        self.is_interrupted = true;
     }
 
     fn finish(&mut self) -> CheckResult {
         let (total, failed) = (self.tally.total(), self.tally.failed());
-        let share = self.tally.completed_share();
+        let share = self.tally.completed_fraction();
         let text = format!(
             "{} of {total} operations succeeded ({:.1}%), expected at least {:.1}%.",
             total - failed,
             100.0 * share,
-            100.0 * self.share,
+            100.0 * self.threshold,
         );
-        let is_certain = self.share == 1.0 && failed > 0;
-        let result = if self.is_cut_short && !is_certain {
+        let is_certain = self.threshold == 1.0 && failed > 0;
+        let result = if self.is_interrupted && !is_certain {
             CheckResult::unknown(AVAILABILITY, format!("The run was stopped early. {text}"))
-        } else if share < self.share {
-            CheckResult::from_anomalies(AVAILABILITY, vec![self.tally.anomaly(&text)], "")
+        } else if share < self.threshold {
+            CheckResult::from_anomalies(AVAILABILITY, vec![self.tally.to_anomaly(&text)], "")
         } else {
             CheckResult::valid(AVAILABILITY, text)
         };
         result
-            .if_tested(total, "no request was sent")
-            .with_figure("ok_share", share)
+            .require_coverage(total, "no request was sent")
+            .with_stat("ok_share", share)
     }
 }

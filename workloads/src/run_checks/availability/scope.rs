@@ -16,7 +16,7 @@ const DISCOVERY_NS: u64 = 1_000_000_000;
 
 /// The state of the system while a request was pending.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Conditions {
+pub(super) enum FaultState {
     /// No fault was active.
     Healthy,
     /// A fault was active, and the workload promises availability under faults.
@@ -25,14 +25,14 @@ pub(super) enum Conditions {
 
 /// A set of faults that may overlap.
 #[derive(Debug, Default)]
-struct Faults {
+struct FaultTracker {
     active: u32,
     last_end_ns: Option<u64>,
 }
 
-impl Faults {
+impl FaultTracker {
     fn on_fault(&mut self, fault: &FaultEvent) {
-        if fault.begins {
+        if fault.is_start {
             self.active += 1;
         } else {
             self.active = self.active.saturating_sub(1);
@@ -40,34 +40,34 @@ impl Faults {
         }
     }
 
-    /// Whether a fault was active at any time from `grace_ns` before the request until now.
-    fn affect(&self, op: &Invocation, grace_ns: u64) -> bool {
+    /// Returns whether a fault was active at any time from `grace_ns` before the request until now.
+    fn overlaps(&self, op: &Invocation, grace_ns: u64) -> bool {
         let is_recent = |end_ns: u64| op.time_ns < end_ns + grace_ns;
         self.active > 0 || self.last_end_ns.is_some_and(is_recent)
     }
 }
 
-/// Follows faults and startup.
+/// Tracks faults and startup to decide which requests are allowed to fail.
 #[derive(Debug)]
-pub(super) struct Scope {
+pub(super) struct AvailabilityScope {
     under_faults: bool,
     /// No workload promises availability while Maelstrom's services fail.
-    do_services_fail: bool,
-    faults: Faults,
-    /// By node: the faults that stop its process or disturb its clock.
-    node_faults: BTreeMap<String, Faults>,
+    has_service_failures: bool,
+    faults: FaultTracker,
+    /// The faults that stop each node's process or skew its clock.
+    node_faults: BTreeMap<String, FaultTracker>,
     /// The time by which every node must have started to serve requests.
     startup_end_ns: Option<u64>,
-    /// By node: the time of its first completed request.
+    /// The time of each node's first completed request.
     serving_since_ns: BTreeMap<String, u64>,
 }
 
-impl Scope {
+impl AvailabilityScope {
     pub(super) fn new(rule: &AvailabilityRule, options: &RunOptions) -> Self {
         Self {
             under_faults: rule.under_faults,
-            do_services_fail: options.service_failure > 0.0,
-            faults: Faults {
+            has_service_failures: options.service_failure > 0.0,
+            faults: FaultTracker {
                 // `--loss` lasts for the whole run.
                 active: u32::from(options.loss > 0.0),
                 last_end_ns: None,
@@ -78,10 +78,12 @@ impl Scope {
         }
     }
 
+    /// Starts the startup grace period at the first invocation.
     pub(super) fn on_invoke(&mut self, op: &Invocation) {
         self.startup_end_ns.get_or_insert(op.time_ns + GRACE_NS);
     }
 
+    /// Records the start or end of a fault.
     pub(super) fn on_fault(&mut self, fault: &FaultEvent) {
         self.faults.on_fault(fault);
         if matches!(fault.fault, Fault::Kill | Fault::Pause | Fault::Skew) {
@@ -94,17 +96,17 @@ impl Scope {
 
     /// Returns the conditions of an operation that has just ended, or `None` if it was allowed to
     /// fail. Final reads may fail because they are retried, and `progress` checks the last one.
-    pub(super) fn classify(&mut self, op: &Operation, is_completed: bool) -> Option<Conditions> {
+    pub(super) fn classify(&mut self, op: &Operation, is_completed: bool) -> Option<FaultState> {
         let request = &op.invocation;
-        if request.is_final || self.do_services_fail {
+        if request.is_final || self.has_service_failures {
             return None;
         }
         if self.under_faults {
             let own = self.node_faults.get(&request.node);
-            return match self.faults.affect(request, 0) {
-                _ if own.is_some_and(|faults| faults.affect(request, GRACE_NS)) => None,
-                true => Some(Conditions::Faulty),
-                false => Some(Conditions::Healthy),
+            return match self.faults.overlaps(request, 0) {
+                _ if own.is_some_and(|faults| faults.overlaps(request, GRACE_NS)) => None,
+                true => Some(FaultState::Faulty),
+                false => Some(FaultState::Healthy),
             };
         }
         if is_completed && !self.serving_since_ns.contains_key(&request.node) {
@@ -112,11 +114,11 @@ impl Scope {
             self.serving_since_ns.insert(request.node.clone(), now_ns);
             self.startup_end_ns = self.startup_end_ns.min(Some(now_ns + DISCOVERY_NS));
         }
-        let is_excused = self.is_during_startup(request) || self.faults.affect(request, GRACE_NS);
-        (!is_excused).then_some(Conditions::Healthy)
+        let is_excused = self.is_during_startup(request) || self.faults.overlaps(request, GRACE_NS);
+        (!is_excused).then_some(FaultState::Healthy)
     }
 
-    /// Whether the node may still have been waiting for the first leader.
+    /// Returns whether the node may still have been waiting for the first leader.
     fn is_during_startup(&self, op: &Invocation) -> bool {
         let own_ns = self.serving_since_ns.get(&op.node).copied();
         let mut ends_ns = [own_ns, self.startup_end_ns].into_iter().flatten();

@@ -10,19 +10,20 @@ use checker::run::{Anomaly, OpError, Operation};
 const SLACK: u64 = 2;
 
 /// Maximum number of characters that are quoted from the text of an error.
-const MAX_QUOTED: usize = 100;
+const MAX_ERROR_CHARS: usize = 100;
 
-/// A group of requests.
+/// Completion and error counts for a group of requests.
 #[derive(Debug, Default)]
-pub(crate) struct Tally {
+pub(crate) struct RequestTally {
     total: u64,
-    /// By name of the error: the number of requests, and the first such error.
+    /// The number of failed requests and the first error, by error name.
     errors: BTreeMap<String, (u64, OpError)>,
     /// The failed request that was sent first.
-    first: Option<Operation>,
+    first_failure: Option<Operation>,
 }
 
-impl Tally {
+impl RequestTally {
+    /// Counts a request, and records its error unless it was completed.
     pub(crate) fn record(&mut self, op: &Operation, is_completed: bool) {
         self.total += 1;
         let Some(error) = op.completion.error.as_ref().filter(|_| !is_completed) else {
@@ -31,21 +32,23 @@ impl Tally {
         let entry = self.errors.entry(error.name.clone());
         entry.or_insert_with(|| (0, error.clone())).0 += 1;
         let is_earlier = |first: &Operation| op.invocation.index < first.invocation.index;
-        if self.first.as_ref().is_none_or(is_earlier) {
-            self.first = Some(op.clone());
+        if self.first_failure.as_ref().is_none_or(is_earlier) {
+            self.first_failure = Some(op.clone());
         }
     }
 
+    /// Returns the number of requests.
     pub(super) fn total(&self) -> u64 {
         self.total
     }
 
+    /// Returns the number of requests that were not completed.
     pub(super) fn failed(&self) -> u64 {
         self.errors.values().map(|(count, _)| count).sum()
     }
 
-    /// Returns the share of requests that were completed, or 1 if there were none.
-    pub(super) fn completed_share(&self) -> f64 {
+    /// Returns the fraction of requests that were completed, or 1 if there were none.
+    pub(super) fn completed_fraction(&self) -> f64 {
         match self.total {
             0 => 1.0,
             total => (total - self.failed()) as f64 / total as f64,
@@ -71,24 +74,24 @@ impl Tally {
         let (failed, total) = (self.failed(), self.total);
         let allowed = self.allowed_failures(threshold);
         (failed > allowed).then(|| {
-            self.anomaly(&format!(
+            self.to_anomaly(&format!(
                 "Unavailable: {failed} of {total} {requests} failed{conditions}, expected at most \
                  {allowed}."
             ))
         })
     }
 
-    /// Returns an anomaly that follows `headline` with the counts by error, most common first, and
-    /// the first failed request.
-    pub(super) fn anomaly(&self, headline: &str) -> Anomaly {
+    /// Builds an anomaly whose summary is `headline`, the error counts (most common first), and the
+    /// first failed request.
+    pub(super) fn to_anomaly(&self, headline: &str) -> Anomaly {
         let mut errors: Vec<_> = self.errors.values().collect();
         errors.sort_by_key(|(count, _)| Reverse(*count));
         let counts: Vec<String> = errors
             .iter()
-            .map(|(count, error)| format!("{count} x {}", describe(error)))
+            .map(|(count, error)| format!("{count} x {}", describe_error(error)))
             .collect();
         let mut anomaly = Anomaly::new("unavailable", headline);
-        if let Some(first) = &self.first {
+        if let Some(first) = &self.first_failure {
             let request = &first.invocation;
             let error = first.completion.error.as_ref();
             anomaly.summary += &format!(
@@ -107,11 +110,11 @@ impl Tally {
 }
 
 /// Formats an error as `error 11 (temporarily-unavailable) "no leader"`.
-fn describe(error: &OpError) -> String {
+fn describe_error(error: &OpError) -> String {
     let OpError { code, name, text } = error;
     // An error with a code comes from the node and is quoted as it is.
     let text = code.map_or_else(|| checker::run::display_text(text), |_| text.into());
-    let text: String = text.chars().take(MAX_QUOTED).collect();
+    let text: String = text.chars().take(MAX_ERROR_CHARS).collect();
     match (code, text.is_empty()) {
         (Some(code), true) => format!("error {code} ({name})"),
         (Some(code), false) => format!("error {code} ({name}) {text:?}"),

@@ -13,44 +13,47 @@ use super::timeline::Timeline;
 /// Minimum length of an element that is unlikely to be a constant, such as `"hops": 0`.
 const MIN_DISTINCTIVE_LEN: usize = 3;
 
-/// By update: the messages that contain its element, in order.
-pub(super) type Contents = FxHashMap<usize, Vec<usize>>;
+/// The indices of the messages that contain each update's element, in order, by update.
+pub(super) type MessagesByUpdate = FxHashMap<usize, Vec<usize>>;
 
 /// The values at one path in the messages of one type.
 #[derive(Default)]
-struct Field {
+struct FieldStats {
     has_other_values: bool,
     has_distinctive_element: bool,
     /// Pairs of a wanted update and a message that contains it.
     mentions: Vec<(usize, usize)>,
 }
 
-struct Search<'a> {
-    /// By element, without quotes: its update.
+struct ElementSearch<'a> {
+    /// The update that added each element, by the element without quotes.
     elements: FxHashMap<&'a str, usize>,
     wanted: FxHashSet<usize>,
-    /// By the hash of a path.
-    fields: FxHashMap<u64, Field>,
+    /// The fields seen so far, by the hash of their path.
+    fields: FxHashMap<u64, FieldStats>,
 }
 
 /// Returns the messages that contain the wanted updates, in time linear in the size of all bodies.
-pub(super) fn find(timeline: &Timeline<'_>, wanted: impl Iterator<Item = usize>) -> Contents {
+pub(super) fn find(
+    timeline: &Timeline<'_>,
+    wanted: impl Iterator<Item = usize>,
+) -> MessagesByUpdate {
     let elements = timeline
         .updates
         .iter()
         .map(|update| update.element.trim_matches('"'));
-    let mut search = Search {
+    let mut search = ElementSearch {
         elements: elements.zip(0..).collect(),
         wanted: wanted.filter(|_| !timeline.log.is_counter).collect(),
         fields: FxHashMap::default(),
     };
-    let mut contents = Contents::default();
+    let mut contents = MessagesByUpdate::default();
     if search.wanted.is_empty() {
         return contents;
     }
     for (at, message) in timeline.messages.iter().enumerate() {
         let body = serde_json::from_str(message.send.body.get()).unwrap_or_default();
-        search.visit(&body, child(0, &message.kind), at);
+        search.visit(&body, child_path_hash(0, &message.message_type), at);
     }
     let fields = search.fields.into_values();
     let fields = fields.filter(|field| field.has_distinctive_element && !field.has_other_values);
@@ -63,26 +66,26 @@ pub(super) fn find(timeline: &Timeline<'_>, wanted: impl Iterator<Item = usize>)
     contents
 }
 
-fn child(path: u64, name: &str) -> u64 {
+fn child_path_hash(path: u64, name: &str) -> u64 {
     FxBuildHasher.hash_one((path, name))
 }
 
-impl Search<'_> {
+impl ElementSearch<'_> {
     fn visit(&mut self, value: &Value, path: u64, message: usize) {
         match value {
-            Value::Number(number) => self.note(number.as_str(), path, message),
-            Value::String(text) => self.note(text, path, message),
+            Value::Number(number) => self.record_value(number.as_str(), path, message),
+            Value::String(text) => self.record_value(text, path, message),
             Value::Array(items) => {
                 for item in items {
-                    self.visit(item, child(path, "[]"), message);
+                    self.visit(item, child_path_hash(path, "[]"), message);
                 }
             }
             Value::Object(fields) => {
                 for (name, field) in fields {
                     // Some programs send a set as the keys of an object.
-                    self.note(name, child(path, "{}"), message);
+                    self.record_value(name, child_path_hash(path, "{}"), message);
                     if name != "msg_id" && name != "in_reply_to" {
-                        self.visit(field, child(path, name), message);
+                        self.visit(field, child_path_hash(path, name), message);
                     }
                 }
             }
@@ -90,7 +93,7 @@ impl Search<'_> {
         }
     }
 
-    fn note(&mut self, text: &str, path: u64, message: usize) {
+    fn record_value(&mut self, text: &str, path: u64, message: usize) {
         let field = self.fields.entry(path).or_default();
         let Some(&update) = self.elements.get(text) else {
             field.has_other_values = true;

@@ -2,24 +2,25 @@
 
 use std::collections::BTreeSet;
 
-use super::strategy::Fit;
+use super::strategy::StrategyFit;
 use super::timeline::Timeline;
 
-/// Dropped messages that would have brought missing updates to a node.
+/// Dropped messages that would have delivered missing updates to a node.
 #[derive(Default)]
-pub(super) struct Drops {
+pub(super) struct DroppedMessages {
     pub(super) messages: Vec<usize>,
     /// The number of missing updates that they carried.
-    pub(super) updates: usize,
-    /// Whether it is established that no update was sent to the same node again.
+    pub(super) update_count: usize,
+    /// Whether it is certain that no update was resent to the same node.
     pub(super) is_never_resent: bool,
 }
 
-impl Drops {
-    /// Returns the drops on which all fits agree. `nodes` are the nodes that lack the updates.
+impl DroppedMessages {
+    /// Returns the drops on which all fitted strategies agree. `nodes` are the nodes that lack the
+    /// updates.
     pub(super) fn find(
         timeline: &Timeline<'_>,
-        fits: &[Fit],
+        fits: &[StrategyFit],
         missing: &BTreeSet<usize>,
         nodes: &[usize],
     ) -> Self {
@@ -29,23 +30,23 @@ impl Drops {
         let mut may_be_resent = false;
         for (at, message) in timeline.messages.iter().enumerate() {
             let is_to_lacking_node = nodes.contains(&message.to);
-            let needed = |fit: &Fit| -> BTreeSet<usize> {
+            let needed = |fit: &StrategyFit| -> BTreeSet<usize> {
                 let lacks = |update: &usize| {
                     // No read shows whether a message carried an update that its receiver had.
-                    let erased_ns = fit.forgotten.get(&(message.to, *update));
+                    let erased_ns = fit.erased_at_ns.get(&(message.to, *update));
                     fit.counts[message.to][*update] == 0
                         && erased_ns.is_none_or(|erased_ns| *erased_ns <= message.send.time_ns)
                 };
-                let carried = fit.carried(timeline, at).iter().copied();
+                let carried = fit.carried_updates(timeline, at).iter().copied();
                 let carried = carried.filter(|_| fit.relays || is_to_lacking_node);
                 carried
                     .filter(lacks)
                     .filter(|update| missing.contains(update))
                     .collect()
             };
-            if message.dropped().is_none() {
+            if message.drop_event().is_none() {
                 // A message without a known purpose may be a retransmission that had no effect.
-                let is_empty = |fit: &Fit| fit.carried(timeline, at).is_empty();
+                let is_empty = |fit: &StrategyFit| fit.carried_updates(timeline, at).is_empty();
                 let is_candidate = is_to_lacking_node && !message.is_response;
                 may_be_resent |= is_candidate && !attempts.is_empty() && fits.iter().all(is_empty);
                 continue;
@@ -60,7 +61,7 @@ impl Drops {
             }
         }
         drops.is_never_resent = !may_be_resent;
-        drops.updates = BTreeSet::from_iter(attempts.iter().map(|(update, _)| update)).len();
+        drops.update_count = BTreeSet::from_iter(attempts.iter().map(|(update, _)| update)).len();
         drops
     }
 }

@@ -3,31 +3,31 @@
 use std::sync::Arc;
 
 use checker::run::Operation;
-use checker::{EventKind, ModelKind, canonical, integer};
+use checker::{EventKind, ModelKind, canonical_json, json_integer};
 use protocol::Service;
 
-use crate::event::{Event, FaultEvent, MessageEvent, MessageStep, NodeEventKind};
-use crate::workload::Guaranteed;
+use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
+use crate::workload::GuaranteeSpec;
 
 /// Maximum size of a log. The anomalies of a longer run are not explained.
 const MAX_BYTES: usize = 48 << 20;
 
 /// The steps and operations of a run. Bodies are shared with the router, and not copied.
-pub(super) struct Log {
+pub(super) struct EventLog {
     pub(super) nodes: Vec<String>,
     pub(super) is_counter: bool,
-    /// Whether the log has every path that an update can have taken. Otherwise it is empty.
+    /// Whether the log covers every path that an update could have taken. If not, the log is empty.
     pub(super) is_complete: bool,
     pub(super) steps: Vec<Step>,
-    /// In the order of their completions.
-    pub(super) ops: Vec<Op>,
-    /// Each fault with the time of its end.
+    /// The operations, in completion order.
+    pub(super) ops: Vec<LoggedOp>,
+    /// Each fault, with its end time if it has ended.
     pub(super) faults: Vec<(FaultEvent, Option<u64>)>,
     functions: Vec<(&'static str, &'static str)>,
     bytes: usize,
 }
 
-/// An event of the journal. `check RUN_DIR` sees these in the same order as the run did.
+/// A journal event. `check RUN_DIR` sees these in the same order as the original run.
 pub(super) enum Step {
     /// The request or response with this id was delivered.
     Client(u64),
@@ -37,11 +37,11 @@ pub(super) enum Step {
 }
 
 /// A completed add or read.
-pub(super) struct Op {
+pub(super) struct LoggedOp {
     pub(super) index: u64,
     pub(super) node: String,
     pub(super) action: Action,
-    pub(super) end: EventKind,
+    pub(super) outcome: EventKind,
     pub(super) is_final: bool,
     pub(super) time_ns: u64,
     pub(super) request: Option<u64>,
@@ -56,8 +56,8 @@ pub(super) enum Action {
     Read(i128),
 }
 
-impl Log {
-    pub(super) fn new(guaranteed: &Guaranteed, nodes: &[String]) -> Self {
+impl EventLog {
+    pub(super) fn new(guaranteed: &GuaranteeSpec, nodes: &[String]) -> Self {
         Self {
             nodes: nodes.to_vec(),
             is_counter: guaranteed.guarantee.model == ModelKind::Counter,
@@ -70,6 +70,7 @@ impl Log {
         }
     }
 
+    /// Records an event. Clears the log if it becomes too large or incomplete.
     pub(super) fn on_event(&mut self, event: &Event) {
         if !self.is_complete {
             return;
@@ -77,11 +78,13 @@ impl Log {
         match event {
             Event::Message(message) => self.on_message(message),
             Event::Complete(op) if op.invocation.key.is_some() => self.is_complete = false,
-            Event::Complete(op) => self.ops.extend(self.op_of(op)),
-            Event::Fault(fault) if fault.begins => self.faults.push((fault.clone(), None)),
+            Event::Complete(op) => self.ops.extend(self.to_logged_op(op)),
+            Event::Fault(fault) if fault.is_start => self.faults.push((fault.clone(), None)),
             Event::Fault(fault) => {
                 let mut active = self.faults.iter_mut().filter(|(_, end)| end.is_none());
-                if let Some((_, end)) = active.find(|(begun, _)| begun.what == fault.what) {
+                if let Some((_, end)) =
+                    active.find(|(begun, _)| begun.description == fault.description)
+                {
                     *end = Some(fault.time_ns);
                 }
             }
@@ -91,41 +94,42 @@ impl Log {
             }
             Event::Node(_) | Event::Invoke(_) => {}
         }
-        let entries = self.steps.len() * size_of::<Step>() + self.ops.len() * size_of::<Op>();
+        let entries = self.steps.len() * size_of::<Step>() + self.ops.len() * size_of::<LoggedOp>();
         if !self.is_complete || self.bytes + entries > MAX_BYTES {
             (self.is_complete, self.steps, self.ops) = (false, Vec::new(), Vec::new());
         }
     }
 
     fn on_message(&mut self, message: &MessageEvent) {
-        if message.step == MessageStep::Send {
-            // Updates that pass through a service, or under another name, cannot be followed.
-            let is_direct = Service::at(&message.dest).is_none() && message.why.is_none();
+        if message.kind == MessageEventKind::Send {
+            // Updates that pass through a service, or use another sender's name, cannot be traced.
+            let is_direct =
+                Service::from_address(&message.dest).is_none() && message.note.is_none();
             self.is_complete &= is_direct;
-            self.bytes += usize::from(message.between_nodes) * message.body.get().len();
+            self.bytes += usize::from(message.is_internal) * message.body.get().len();
         }
-        if message.between_nodes {
+        if message.is_internal {
             self.steps.push(Step::Peer(message.clone()));
-        } else if message.step == MessageStep::Deliver {
+        } else if message.kind == MessageEventKind::Deliver {
             self.steps.push(Step::Client(message.id));
         }
     }
 
-    fn op_of(&self, op: &Operation) -> Option<Op> {
+    fn to_logged_op(&self, op: &Operation) -> Option<LoggedOp> {
         let (invocation, completion) = (&op.invocation, &op.completion);
         let (_, function) = self.functions.iter().find(|(f, _)| *f == invocation.f)?;
         let action = match (*function == "read", self.is_counter) {
             (true, _) if !op.is_ok() => return None,
-            (true, true) => Action::Read(integer(&completion.value)?),
+            (true, true) => Action::Read(json_integer(&completion.value)?),
             (true, false) => Action::Read(completion.value.as_array()?.len() as i128),
-            (false, true) => Action::Add(integer(&invocation.value)?, String::new()),
-            (false, false) => Action::Add(1, canonical(&invocation.value)),
+            (false, true) => Action::Add(json_integer(&invocation.value)?, String::new()),
+            (false, false) => Action::Add(1, canonical_json(&invocation.value)),
         };
-        Some(Op {
+        Some(LoggedOp {
             index: invocation.index,
             node: invocation.node.clone(),
             action,
-            end: completion.kind,
+            outcome: completion.kind,
             is_final: invocation.is_final,
             time_ns: invocation.time_ns,
             request: invocation.message,
@@ -134,7 +138,7 @@ impl Log {
     }
 
     /// Returns the operation with this invocation index, in O(operations).
-    pub(super) fn op(&self, index: u64) -> Option<&Op> {
+    pub(super) fn find_op(&self, index: u64) -> Option<&LoggedOp> {
         self.ops.iter().rfind(|op| op.index == index)
     }
 }

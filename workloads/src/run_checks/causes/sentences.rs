@@ -1,21 +1,22 @@
-//! Sentences about drops, faults and kills.
+//! User-facing descriptions of dropped messages, faults and kills.
 
 use std::collections::BTreeSet;
 
-use checker::listed;
+use checker::format_list;
 
 use super::Explanation;
-use super::drops::Drops;
-use super::log::Op;
-use super::timeline::{Message, Timeline};
-use crate::event::LOST;
+use super::drops::DroppedMessages;
+use super::log::LoggedOp;
+use super::timeline::{PeerMessage, Timeline};
+use crate::event::LOST_NOTE;
 use crate::options::Fault;
-use crate::words::counted;
+use crate::words::pluralize;
 
 /// Maximum number of nodes or kills listed in a sentence.
 const MAX_LISTED: usize = 4;
 
-pub(super) fn seconds(time_ns: u64) -> String {
+/// Formats a time in seconds with three decimals, as in `1.250 s`.
+pub(super) fn format_seconds(time_ns: u64) -> String {
     format!(
         "{}.{:03} s",
         time_ns / 1_000_000_000,
@@ -23,28 +24,32 @@ pub(super) fn seconds(time_ns: u64) -> String {
     )
 }
 
-fn was(count: usize) -> &'static str {
+fn was_or_were(count: usize) -> &'static str {
     if count == 1 { "was" } else { "were" }
 }
 
-fn abridged(mut items: Vec<String>) -> String {
+fn format_truncated_list(mut items: Vec<String>) -> String {
     if items.len() > MAX_LISTED {
         let more = items.split_off(MAX_LISTED - 1).len();
         items.push(format!("{more} more"));
     }
-    listed(&items)
+    format_list(&items)
 }
 
 /// Describes the dropped messages that carried `updates`, which is a pronoun such as "it".
-pub(super) fn dropped(timeline: &Timeline<'_>, drops: &Drops, updates: &str) -> String {
+pub(super) fn describe_drops(
+    timeline: &Timeline<'_>,
+    drops: &DroppedMessages,
+    updates: &str,
+) -> String {
     let messages: Vec<_> = drops
         .messages
         .iter()
         .map(|at| &timeline.messages[*at])
         .collect();
-    let names = |end: fn(&Message<'_>) -> usize| {
+    let names = |end: fn(&PeerMessage<'_>) -> usize| {
         let nodes = BTreeSet::from_iter(messages.iter().map(|message| end(message)));
-        abridged(
+        format_truncated_list(
             nodes
                 .iter()
                 .map(|node| timeline.log.nodes[*node].clone())
@@ -54,9 +59,9 @@ pub(super) fn dropped(timeline: &Timeline<'_>, drops: &Drops, updates: &str) -> 
     let (from, to) = (names(|message| message.from), names(|message| message.to));
     format!(
         "{} from {from} to {to} carried {updates}, but {} dropped{}{}.",
-        counted(messages.len(), "message"),
-        was(messages.len()),
-        active_faults(timeline, &messages),
+        pluralize(messages.len(), "message"),
+        was_or_were(messages.len()),
+        describe_active_faults(timeline, &messages),
         if drops.is_never_resent {
             " and never resent"
         } else {
@@ -65,12 +70,13 @@ pub(super) fn dropped(timeline: &Timeline<'_>, drops: &Drops, updates: &str) -> 
     )
 }
 
-/// Names the faults that were active when messages were dropped, and can have dropped them.
-fn active_faults(timeline: &Timeline<'_>, messages: &[&Message<'_>]) -> String {
+/// Describes the faults that were active when `messages` were dropped and could have caused the
+/// drops.
+fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]) -> String {
     let faults = &timeline.log.faults;
     let (mut active, mut covers_all) = (BTreeSet::new(), true);
-    for drop in messages.iter().filter_map(|message| message.dropped()) {
-        let is_random_loss = drop.why.as_deref() == Some(LOST);
+    for drop in messages.iter().filter_map(|message| message.drop_event()) {
+        let is_random_loss = drop.note.as_deref() == Some(LOST_NOTE);
         let is_cause = |at: &usize| {
             let (fault, end_ns) = &faults[*at];
             let applies = match fault.fault {
@@ -89,23 +95,24 @@ fn active_faults(timeline: &Timeline<'_>, messages: &[&Message<'_>]) -> String {
     match active[..] {
         [] => String::new(),
         [(fault, Some(end_ns))] if covers_all => {
-            let (begin, end) = (seconds(fault.time_ns), seconds(*end_ns));
+            let (begin, end) = (format_seconds(fault.time_ns), format_seconds(*end_ns));
             format!(
                 " during the fault \"{}\" ({begin} to {end})",
-                checker::run::display_text(&fault.what)
+                checker::run::display_text(&fault.description)
             )
         }
         _ => {
-            let kinds = BTreeSet::from_iter(active.iter().map(|(fault, _)| fault.fault.word()));
+            let kinds = BTreeSet::from_iter(active.iter().map(|(fault, _)| fault.fault.as_str()));
             let kinds: Vec<String> = kinds.into_iter().map(str::to_owned).collect();
             let part = if covers_all { "" } else { ", some of them" };
-            format!("{part} during {} faults", listed(&kinds))
+            format!("{part} during {} faults", format_list(&kinds))
         }
     }
 }
 
-/// Lists the drops and duplicates on the way to a node, and all kills, without naming a cause.
-pub(super) fn faults_at(timeline: &Timeline<'_>, node: usize) -> Vec<String> {
+/// Describes the dropped and duplicated messages to a node, and all kills, without claiming a
+/// cause.
+pub(super) fn describe_faults(timeline: &Timeline<'_>, node: usize) -> Vec<String> {
     let names = &timeline.log.nodes;
     let incoming = || {
         timeline
@@ -114,7 +121,7 @@ pub(super) fn faults_at(timeline: &Timeline<'_>, node: usize) -> Vec<String> {
             .filter(|message| message.to == node)
     };
     let dropped: Vec<_> = incoming()
-        .filter(|message| message.dropped().is_some())
+        .filter(|message| message.drop_event().is_some())
         .collect();
     let duplicated = incoming()
         .filter(|message| message.deliveries.len() > 1)
@@ -126,38 +133,42 @@ pub(super) fn faults_at(timeline: &Timeline<'_>, node: usize) -> Vec<String> {
     for (count, fate) in [
         (
             dropped.len(),
-            format!("dropped{}", active_faults(timeline, &dropped)),
+            format!("dropped{}", describe_active_faults(timeline, &dropped)),
         ),
         (duplicated, "delivered twice".to_owned()),
     ] {
         if count > 0 {
-            let (messages, to) = (counted(count, "message"), &names[node]);
+            let (messages, to) = (pluralize(count, "message"), &names[node]);
             sentences.push(format!(
                 "In this run, {messages} to {to} {} {fate}.",
-                was(count)
+                was_or_were(count)
             ));
         }
     }
-    let kill = |(node, time_ns): (usize, u64)| format!("{} at {}", names[node], seconds(time_ns));
+    let kill =
+        |(node, time_ns): (usize, u64)| format!("{} at {}", names[node], format_seconds(time_ns));
     let kills: Vec<String> = timeline.kills().map(kill).collect();
     if !kills.is_empty() {
-        sentences.push(format!("The nemesis killed {}.", abridged(kills)));
+        sentences.push(format!(
+            "The nemesis killed {}.",
+            format_truncated_list(kills)
+        ));
     }
     sentences
 }
 
-/// Explains two contradicting reads of one node by a kill between them, if there was one.
-pub(super) fn kill_between(
+/// Explains two contradictory reads on one node by a kill between them, if there was one.
+pub(super) fn explain_by_kill(
     timeline: &Timeline<'_>,
-    first: &Op,
-    second: &Op,
+    first: &LoggedOp,
+    second: &LoggedOp,
 ) -> Option<Explanation> {
-    let node = timeline.node(&second.node)?;
+    let node = timeline.node_index(&second.node)?;
     let between = first.time_ns..=second.time_ns;
     let (_, time_ns) = timeline
         .kills()
         .find(|kill| kill.0 == node && between.contains(&kill.1))?;
-    let (node, time) = (&second.node, seconds(time_ns));
+    let (node, time) = (&second.node, format_seconds(time_ns));
     Some(Explanation {
         sentences: vec![format!("{node} was killed at {time}, between these reads.")],
         ..Explanation::default()

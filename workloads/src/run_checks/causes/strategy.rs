@@ -1,101 +1,104 @@
-//! Infers which updates each message carried, without reading its format.
+//! Infers which updates each message carried, without parsing the message format.
 //!
 //! A [`Strategy`] is a hypothesis about the program, such as "each message carries the sender's
-//! next add". Applied to the recorded deliveries, it predicts the result of every read. The
-//! strategies are few and have no free parameters, unlike a search for adds with the right sum. One
-//! that predicts all reads of all nodes is a [`Fit`]. Explanations state only the conclusions on
-//! which all fits agree.
+//! next add". Applied to the recorded deliveries, it predicts the result of every read. There are
+//! few strategies and they have no free parameters, so a match by coincidence is less likely than
+//! in a search for adds with the right sum. A strategy that predicts all reads of all nodes yields
+//! a [`StrategyFit`]. Explanations state only the conclusions on which all fits agree.
 
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
 
-use super::timeline::{Message, Moment, Timeline};
+use super::timeline::{PeerMessage, Timeline, TimelineEvent};
 
-/// Maximum number of message types that are tried one by one.
-const MAX_KINDS: usize = 6;
+/// Maximum number of message types that are tried as the type that carries updates.
+const MAX_MESSAGE_TYPES: usize = 6;
 /// Maximum product of nodes and updates, which bounds the size of a fit.
 const MAX_CELLS: usize = 250_000;
 /// Maximum number of updates that one simulation delivers.
-const MAX_WORK: usize = 20_000_000;
+const MAX_DELIVERED_UPDATES: usize = 20_000_000;
 
-/// The updates in a message, out of those that its sender has to pass on.
+/// Selects which updates of the sender's outbox a message carries.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Payload {
-    /// The oldest one that was not sent on this link yet.
+enum PayloadMode {
+    /// The oldest update that has not been sent on this link yet.
     Next,
-    /// All that were not sent on this link yet.
+    /// All updates that have not been sent on this link yet.
     Batch,
-    /// All of them.
-    State,
+    /// The entire outbox.
+    FullState,
 }
 
+/// A hypothesis about how the program replicates updates.
 #[derive(Clone, Copy)]
 struct Strategy<'a> {
-    payload: Payload,
-    /// Whether nodes pass on the updates of other nodes too.
+    payload: PayloadMode,
+    /// Whether nodes also forward the updates of other nodes.
     relays: bool,
     /// Whether an update counts every time it arrives.
-    counts_repeats: bool,
+    counts_duplicates: bool,
     /// Whether a node loses its state when it is killed.
-    forgets: bool,
+    loses_state: bool,
     /// The type of the messages that carry updates, or `None` for all but responses.
-    kind: Option<&'a str>,
+    message_type: Option<&'a str>,
 }
 
 /// The final state of a simulation that predicted every read.
-pub(super) struct Fit {
+pub(super) struct StrategyFit {
+    /// Whether nodes also forward the updates of other nodes.
     pub(super) relays: bool,
-    /// By node and update: the number of times that it counts there.
+    /// The number of times that each update was applied, indexed by node and then by update.
     pub(super) counts: Vec<Vec<u8>>,
-    /// By node: the sum of a counter, or the size of a set.
+    /// The counter value or set size of each node.
     pub(super) totals: Vec<i128>,
-    /// By node and update: the time of the last kill that erased it.
-    pub(super) forgotten: FxHashMap<(usize, usize), u64>,
-    /// By node: the updates that it had to pass on, in order.
+    /// The time of the last kill that erased an update from a node, keyed by `(node, update)`.
+    pub(super) erased_at_ns: FxHashMap<(usize, usize), u64>,
+    /// The updates that each node had to send to its peers, in order.
     outboxes: Vec<Vec<usize>>,
-    /// By message: a range of its sender's outbox.
+    /// The payload of each message, as a range of its sender's outbox.
     payloads: Vec<Range<usize>>,
 }
 
-impl Fit {
+impl StrategyFit {
     /// Returns the updates that a message carried.
-    pub(super) fn carried(&self, timeline: &Timeline<'_>, message: usize) -> &[usize] {
+    pub(super) fn carried_updates(&self, timeline: &Timeline<'_>, message: usize) -> &[usize] {
         &self.outboxes[timeline.messages[message].from][self.payloads[message].clone()]
     }
 }
 
-/// Returns the strategies that predict every read.
-pub(super) fn fits(timeline: &Timeline<'_>) -> Vec<Fit> {
+/// Simulates every strategy and returns the final states of those that predict every read. Returns
+/// no fits if the run exceeds `MAX_CELLS`.
+pub(super) fn fit_strategies(timeline: &Timeline<'_>) -> Vec<StrategyFit> {
     if timeline.log.nodes.len() * timeline.updates.len() > MAX_CELLS {
         return Vec::new();
     }
     let mut kinds = vec![None];
     for message in &timeline.messages {
-        let kind = Some(message.kind.as_str());
-        if kinds.len() <= MAX_KINDS && !kinds.contains(&kind) {
+        let kind = Some(message.message_type.as_str());
+        if kinds.len() <= MAX_MESSAGE_TYPES && !kinds.contains(&kind) {
             kinds.push(kind);
         }
     }
     let (is_counter, has_kills) = (timeline.log.is_counter, timeline.kills().next().is_some());
     let mut strategies = Vec::new();
-    for (payload, relays, counts_repeats) in [
-        (Payload::Next, false, false),
-        (Payload::Next, false, true),
-        (Payload::Batch, false, false),
-        (Payload::Batch, false, true),
-        (Payload::Batch, true, false),
-        (Payload::State, false, false),
-        (Payload::State, true, false),
+    for (payload, relays, counts_duplicates) in [
+        (PayloadMode::Next, false, false),
+        (PayloadMode::Next, false, true),
+        (PayloadMode::Batch, false, false),
+        (PayloadMode::Batch, false, true),
+        (PayloadMode::Batch, true, false),
+        (PayloadMode::FullState, false, false),
+        (PayloadMode::FullState, true, false),
     ] {
-        for (&kind, forgets) in kinds.iter().flat_map(|kind| [(kind, false), (kind, true)]) {
-            if (is_counter || !counts_repeats) && (has_kills || !forgets) {
+        for (&kind, loses_state) in kinds.iter().flat_map(|kind| [(kind, false), (kind, true)]) {
+            if (is_counter || !counts_duplicates) && (has_kills || !loses_state) {
                 strategies.push(Strategy {
                     payload,
                     relays,
-                    counts_repeats,
-                    forgets,
-                    kind,
+                    counts_duplicates,
+                    loses_state,
+                    message_type: kind,
                 });
             }
         }
@@ -104,26 +107,27 @@ pub(super) fn fits(timeline: &Timeline<'_>) -> Vec<Fit> {
     strategies.into_iter().filter_map(simulate).collect()
 }
 
-/// Positions in the outbox of a link's sender.
+/// The state of a directed link, as positions in the sender's outbox.
 #[derive(Default)]
-struct Link {
+struct LinkState {
     sent: usize,
-    /// The end of the largest [`Payload::State`] that the receiver has merged.
+    /// The end of the largest [`PayloadMode::FullState`] payload that the receiver has merged.
     merged: usize,
-    /// By fingerprint: the payload of the last message that had this body.
+    /// The payload of the last message with a given body, keyed by fingerprint.
     bodies: FxHashMap<u64, Range<usize>>,
 }
 
 struct Simulation<'a> {
     timeline: &'a Timeline<'a>,
     strategy: Strategy<'a>,
-    fit: Fit,
-    links: FxHashMap<(usize, usize), Link>,
-    /// By node: the part of its outbox that kills have erased.
+    fit: StrategyFit,
+    links: FxHashMap<(usize, usize), LinkState>,
+    /// The length of the outbox prefix that kills have erased, for each node.
     erased: Vec<usize>,
-    /// The pending reads whose result their node has not had yet: operation, node and result.
+    /// The pending reads whose result the node's total has not matched yet, as
+    /// `(op, node, result)`.
     unmatched: Vec<(u64, usize, i128)>,
-    work: usize,
+    delivered_updates: usize,
 }
 
 impl<'a> Simulation<'a> {
@@ -132,40 +136,45 @@ impl<'a> Simulation<'a> {
         Self {
             timeline,
             strategy,
-            fit: Fit {
+            fit: StrategyFit {
                 relays: strategy.relays,
                 counts: vec![vec![0; timeline.updates.len()]; nodes],
                 totals: vec![0; nodes],
-                forgotten: FxHashMap::default(),
+                erased_at_ns: FxHashMap::default(),
                 outboxes: vec![Vec::new(); nodes],
                 payloads: Vec::new(),
             },
             links: FxHashMap::default(),
             erased: vec![0; nodes],
             unmatched: Vec::new(),
-            work: 0,
+            delivered_updates: 0,
         }
     }
 
-    /// Returns `None` at the first read whose result its node never had while the read was pending.
-    fn run(mut self) -> Option<Fit> {
-        for moment in &self.timeline.moments {
-            match *moment {
-                Moment::Add { node, update } => self.apply(node, update, true),
-                Moment::ReadStart { node, op, total } => self.unmatched.push((op, node, total)),
-                Moment::ReadEnd { op } if self.unmatched.iter().any(|read| read.0 == op) => {
+    /// Replays the timeline. Returns `None` if a read returned a total that its node never had
+    /// while the read was pending, or if `MAX_DELIVERED_UPDATES` is exceeded.
+    fn run(mut self) -> Option<StrategyFit> {
+        for event in &self.timeline.events {
+            match *event {
+                TimelineEvent::Add { node, update } => self.apply(node, update, true),
+                TimelineEvent::ReadStart { node, op, total } => {
+                    self.unmatched.push((op, node, total))
+                }
+                TimelineEvent::ReadEnd { op } if self.unmatched.iter().any(|read| read.0 == op) => {
                     return None;
                 }
-                Moment::Send(message) => {
+                TimelineEvent::Send(message) => {
                     let payload = self.send(&self.timeline.messages[message]);
                     self.fit.payloads.push(payload);
                 }
-                Moment::Deliver(_) if self.work > MAX_WORK => return None,
-                Moment::Deliver(message) => self.deliver(message),
-                Moment::Kill { node, time_ns } if self.strategy.forgets => {
+                TimelineEvent::Deliver(_) if self.delivered_updates > MAX_DELIVERED_UPDATES => {
+                    return None;
+                }
+                TimelineEvent::Deliver(message) => self.deliver(message),
+                TimelineEvent::Kill { node, time_ns } if self.strategy.loses_state => {
                     self.erase(node, time_ns);
                 }
-                Moment::ReadEnd { .. } | Moment::Kill { .. } => {}
+                TimelineEvent::ReadEnd { .. } | TimelineEvent::Kill { .. } => {}
             }
             self.unmatched
                 .retain(|(_, node, total)| self.fit.totals[*node] != *total);
@@ -176,7 +185,7 @@ impl<'a> Simulation<'a> {
     fn apply(&mut self, node: usize, update: usize, is_own: bool) {
         let count = &mut self.fit.counts[node][update];
         let is_new = *count == 0;
-        if is_new || self.strategy.counts_repeats {
+        if is_new || self.strategy.counts_duplicates {
             *count = count.saturating_add(1);
             let total = &mut self.fit.totals[node];
             *total = total.saturating_add(self.timeline.updates[update].amount);
@@ -187,9 +196,9 @@ impl<'a> Simulation<'a> {
     }
 
     /// Returns the payload of a message.
-    fn send(&mut self, message: &Message<'_>) -> Range<usize> {
-        let kind = self.strategy.kind;
-        if !kind.map_or(!message.is_response, |kind| kind == message.kind) {
+    fn send(&mut self, message: &PeerMessage<'_>) -> Range<usize> {
+        let kind = self.strategy.message_type;
+        if !kind.map_or(!message.is_response, |kind| kind == message.message_type) {
             return 0..0;
         }
         let (first, end) = (
@@ -199,9 +208,9 @@ impl<'a> Simulation<'a> {
         let link = self.links.entry((message.from, message.to)).or_default();
         let start = link.sent.max(first);
         link.sent = match self.strategy.payload {
-            Payload::Next => end.min(start + 1),
-            Payload::Batch => end,
-            Payload::State => return first..end,
+            PayloadMode::Next => end.min(start + 1),
+            PayloadMode::Batch => end,
+            PayloadMode::FullState => return first..end,
         };
         let previous = link.bodies.entry(message.fingerprint).or_default();
         // With no new update to send, a repeated body is a retransmission.
@@ -212,14 +221,14 @@ impl<'a> Simulation<'a> {
     }
 
     fn deliver(&mut self, message: usize) {
-        let Message { from, to, .. } = self.timeline.messages[message];
+        let PeerMessage { from, to, .. } = self.timeline.messages[message];
         let mut payload = self.fit.payloads[message].clone();
-        if self.strategy.payload == Payload::State {
+        if self.strategy.payload == PayloadMode::FullState {
             let link = self.links.entry((from, to)).or_default();
             payload.start = payload.start.max(link.merged);
             link.merged = link.merged.max(payload.end);
         }
-        self.work += payload.len();
+        self.delivered_updates += payload.len();
         for position in payload {
             self.apply(to, self.fit.outboxes[from][position], false);
         }
@@ -228,7 +237,7 @@ impl<'a> Simulation<'a> {
     fn erase(&mut self, node: usize, time_ns: u64) {
         for (update, count) in self.fit.counts[node].iter_mut().enumerate() {
             if std::mem::take(count) > 0 {
-                self.fit.forgotten.insert((node, update), time_ns);
+                self.fit.erased_at_ns.insert((node, update), time_ns);
             }
         }
         self.fit.totals[node] = 0;

@@ -1,18 +1,18 @@
-//! The log of a run, with nodes, updates and messages resolved to positions.
+//! The log of a run, with nodes, updates and messages resolved to indices.
 
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 
 use checker::EventKind;
-use protocol::{BodyHead, RawValue};
+use protocol::{BodyHeader, RawValue};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
-use super::log::{Action, Log, Op, Step};
-use crate::event::{MessageEvent, MessageStep};
+use super::log::{Action, EventLog, LoggedOp, Step};
+use crate::event::{MessageEvent, MessageEventKind};
 
-/// An event. Nodes, updates and messages are positions in the lists of the [`Timeline`].
+/// An event of the run. Nodes, updates and messages are indices into the lists of the [`Timeline`].
 #[derive(Clone, Copy)]
-pub(super) enum Moment {
+pub(super) enum TimelineEvent {
     /// A node received the request for an update.
     Add {
         node: usize,
@@ -35,76 +35,82 @@ pub(super) enum Moment {
     },
 }
 
-/// One add to a counter, or all adds of one element to a set.
+/// A single add to a counter, or all adds of the same element to a set.
 pub(super) struct Update<'a> {
     /// The first add.
-    pub(super) op: &'a Op,
+    pub(super) op: &'a LoggedOp,
     pub(super) amount: i128,
     pub(super) element: &'a str,
 }
 
 /// A message from one node to another.
-pub(super) struct Message<'a> {
+pub(super) struct PeerMessage<'a> {
     pub(super) send: &'a MessageEvent,
     pub(super) from: usize,
     pub(super) to: usize,
-    /// The `type` of its body.
-    pub(super) kind: String,
+    /// The `type` field of the body.
+    pub(super) message_type: String,
     pub(super) is_response: bool,
-    /// A hash of its body without `msg_id`, which a retransmission may change.
+    /// A hash of the body without `msg_id`, which a retransmission may change.
     pub(super) fingerprint: u64,
-    /// The time of each delivery.
+    /// The time of each delivery, in nanoseconds.
     pub(super) deliveries: Vec<u64>,
     drop: Option<&'a MessageEvent>,
 }
 
-impl Message<'_> {
-    /// Returns the event of its loss, unless a duplicate was delivered.
-    pub(super) fn dropped(&self) -> Option<&MessageEvent> {
+impl PeerMessage<'_> {
+    /// Returns the event that dropped the message, unless a duplicate was delivered.
+    pub(super) fn drop_event(&self) -> Option<&MessageEvent> {
         self.drop.filter(|_| self.deliveries.is_empty())
     }
 }
 
+/// The events of a run in order, with the updates and inter-node messages that they refer to.
 pub(super) struct Timeline<'a> {
-    pub(super) log: &'a Log,
-    pub(super) moments: Vec<Moment>,
+    pub(super) log: &'a EventLog,
+    pub(super) events: Vec<TimelineEvent>,
     pub(super) updates: Vec<Update<'a>>,
-    /// In the order of their ids.
-    pub(super) messages: Vec<Message<'a>>,
+    /// The inter-node messages, sorted by ID.
+    pub(super) messages: Vec<PeerMessage<'a>>,
     nodes: FxHashMap<&'a str, usize>,
-    /// By the invocation index of an add: its update.
+    /// Maps the invocation index of an add to the index of its update.
     updates_by_op: FxHashMap<u64, usize>,
 }
 
 impl<'a> Timeline<'a> {
-    pub(super) fn new(log: &'a Log) -> Self {
+    pub(super) fn new(log: &'a EventLog) -> Self {
         let mut timeline = Self {
             log,
-            moments: Vec::new(),
+            events: Vec::new(),
             updates: Vec::new(),
             messages: Vec::new(),
             nodes: log.nodes.iter().map(String::as_str).zip(0..).collect(),
             updates_by_op: FxHashMap::default(),
         };
-        let of_clients = timeline.index_ops();
+        let client_events = timeline.index_ops();
         for step in &log.steps {
             let moment = match *step {
-                Step::Client(id) => of_clients.get(&id).copied(),
+                Step::Client(id) => client_events.get(&id).copied(),
                 Step::Peer(ref event) => timeline.push_message(event),
                 Step::Kill(ref node, time_ns) => timeline
-                    .node(node)
-                    .map(|node| Moment::Kill { node, time_ns }),
+                    .node_index(node)
+                    .map(|node| TimelineEvent::Kill { node, time_ns }),
             };
-            timeline.moments.extend(moment);
+            timeline.events.extend(moment);
         }
         timeline
     }
 
-    /// Collects the updates, and returns the moments of client messages by message id.
-    fn index_ops(&mut self) -> FxHashMap<u64, Moment> {
-        let (mut moments, mut elements) = (FxHashMap::default(), FxHashMap::default());
-        for op in self.log.ops.iter().filter(|op| op.end != EventKind::Fail) {
-            let (Some(node), Some(request)) = (self.node(&op.node), op.request) else {
+    /// Collects the updates, and returns the events for client messages, keyed by message ID.
+    fn index_ops(&mut self) -> FxHashMap<u64, TimelineEvent> {
+        let (mut events, mut elements) = (FxHashMap::default(), FxHashMap::default());
+        for op in self
+            .log
+            .ops
+            .iter()
+            .filter(|op| op.outcome != EventKind::Fail)
+        {
+            let (Some(node), Some(request)) = (self.node_index(&op.node), op.request) else {
                 continue;
             };
             match op.action {
@@ -122,14 +128,16 @@ impl<'a> Timeline<'a> {
                         });
                     }
                     self.updates_by_op.insert(op.index, update);
-                    moments.insert(request, Moment::Add { node, update });
+                    events.insert(request, TimelineEvent::Add { node, update });
                 }
                 Action::Read(total) => {
-                    let end = op.response.map(|id| (id, Moment::ReadEnd { op: op.index }));
-                    moments.extend(end);
-                    moments.insert(
+                    let end = op
+                        .response
+                        .map(|id| (id, TimelineEvent::ReadEnd { op: op.index }));
+                    events.extend(end);
+                    events.insert(
                         request,
-                        Moment::ReadStart {
+                        TimelineEvent::ReadStart {
                             node,
                             op: op.index,
                             total,
@@ -138,53 +146,56 @@ impl<'a> Timeline<'a> {
                 }
             }
         }
-        moments
+        events
     }
 
-    fn push_message(&mut self, event: &'a MessageEvent) -> Option<Moment> {
-        if event.step == MessageStep::Send {
-            let head = BodyHead::of(&event.body);
-            self.messages.push(Message {
+    fn push_message(&mut self, event: &'a MessageEvent) -> Option<TimelineEvent> {
+        if event.kind == MessageEventKind::Send {
+            let head = BodyHeader::parse(&event.body);
+            self.messages.push(PeerMessage {
                 send: event,
-                from: self.node(&event.src)?,
-                to: self.node(&event.dest)?,
-                kind: head.kind.unwrap_or_default().into_owned(),
+                from: self.node_index(&event.src)?,
+                to: self.node_index(&event.dest)?,
+                message_type: head.kind.unwrap_or_default().into_owned(),
                 is_response: head.in_reply_to.is_some(),
                 fingerprint: fingerprint(&event.body),
                 deliveries: Vec::new(),
                 drop: None,
             });
-            return Some(Moment::Send(self.messages.len() - 1));
+            return Some(TimelineEvent::Send(self.messages.len() - 1));
         }
         let found = self
             .messages
             .binary_search_by_key(&event.id, |message| message.send.id);
         let at = found.ok()?;
-        if event.step == MessageStep::Drop {
+        if event.kind == MessageEventKind::Drop {
             self.messages[at].drop = Some(event);
             return None;
         }
         self.messages[at].deliveries.push(event.time_ns);
-        Some(Moment::Deliver(at))
+        Some(TimelineEvent::Deliver(at))
     }
 
-    pub(super) fn node(&self, name: &str) -> Option<usize> {
+    /// Returns the index of the node with this name.
+    pub(super) fn node_index(&self, name: &str) -> Option<usize> {
         self.nodes.get(name).copied()
     }
 
-    pub(super) fn update_of(&self, op: u64) -> Option<usize> {
+    /// Returns the index of the update for the add with invocation index `op`.
+    pub(super) fn update_index(&self, op: u64) -> Option<usize> {
         self.updates_by_op.get(&op).copied()
     }
 
-    /// Returns the node and the time of every kill.
+    /// Returns the node index and the time in nanoseconds of every kill.
     pub(super) fn kills(&self) -> impl Iterator<Item = (usize, u64)> {
-        self.moments.iter().filter_map(|moment| match *moment {
-            Moment::Kill { node, time_ns } => Some((node, time_ns)),
+        self.events.iter().filter_map(|event| match *event {
+            TimelineEvent::Kill { node, time_ns } => Some((node, time_ns)),
             _ => None,
         })
     }
 
-    pub(super) fn ids(&self, messages: &[usize]) -> Vec<u64> {
+    /// Converts message indices to message IDs.
+    pub(super) fn message_ids(&self, messages: &[usize]) -> Vec<u64> {
         messages
             .iter()
             .map(|at| self.messages[*at].send.id)

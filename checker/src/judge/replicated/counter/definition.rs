@@ -1,96 +1,99 @@
-//! The check against what a replicated counter is: every node shows the adds that have reached it,
-//! and no add ever leaves.
+//! Tests the checker against a brute-force oracle, in which each node returns the sum of the adds
+//! it has received and never forgets an add.
 
 use proptest::prelude::*;
 
-use super::tests::{Move, acknowledged, judge, moves, play};
+use super::tests::{Action, acknowledged_sum, arb_action, build_history, check};
 use crate::Verdict;
 use crate::run::Operation;
-use crate::run::test_history::{Step, TestHistory};
+use crate::run::test_history::{TestEvent, TestHistory};
 
-/// Adds by their places in a list.
-type Adds = u32;
+/// A set of adds, as a bit mask over their indices.
+type AddSet = u32;
 
-struct Finished {
+struct CompletedOps {
     adds: Vec<Operation>,
-    /// In the order in which they ended.
+    /// The successful reads, in completion order.
     reads: Vec<Operation>,
 }
 
-impl Finished {
-    fn of(history: TestHistory) -> Self {
-        let ended = history
-            .into_steps()
+impl CompletedOps {
+    fn from_history(history: TestHistory) -> Self {
+        let completed = history
+            .into_events()
             .into_iter()
             .filter_map(|step| match step {
-                Step::Complete(op) => Some(op),
-                Step::Invoke(_) => None,
+                TestEvent::Complete(op) => Some(op),
+                TestEvent::Invoke(_) => None,
             });
-        let (adds, reads): (Vec<_>, Vec<_>) = ended.partition(|op| op.invocation.f == "add");
+        let (adds, reads): (Vec<_>, Vec<_>) = completed.partition(|op| op.invocation.f == "add");
         let reads = reads.into_iter().filter(Operation::is_ok).collect();
         Self { adds, reads }
     }
 
-    fn all(&self, is_it: impl Fn(&Operation) -> bool) -> Adds {
-        let places = (0..).zip(&self.adds).filter(|(_, add)| is_it(add));
-        places.fold(0, |all, (place, _)| all | 1 << place)
+    fn adds_matching(&self, predicate: impl Fn(&Operation) -> bool) -> AddSet {
+        let indices = (0..).zip(&self.adds).filter(|(_, add)| predicate(add));
+        indices.fold(0, |all, (index, _)| all | 1 << index)
     }
 
-    fn sum(&self, adds: Adds) -> i64 {
+    fn sum(&self, adds: AddSet) -> i64 {
         let chosen = (0..)
             .zip(&self.adds)
-            .filter(|(place, _)| adds >> place & 1 == 1);
+            .filter(|(index, _)| adds >> index & 1 == 1);
         chosen
             .filter_map(|(_, add)| add.invocation.value.as_i64())
             .sum()
     }
 
-    /// Whether there is a choice of adds that happened with which every read can be explained.
-    fn is_possible(&self) -> bool {
-        let acknowledged = self.all(Operation::is_ok);
-        let unknown = self.all(Operation::is_info);
-        let mut happened = subsets(unknown).map(|perhaps| acknowledged | perhaps);
-        happened.any(|happened| self.explains(happened, &mut Vec::new()))
+    /// Returns whether some choice of effective indeterminate adds explains every read.
+    fn is_valid(&self) -> bool {
+        let acknowledged = self.adds_matching(Operation::is_ok);
+        let unknown = self.adds_matching(Operation::is_info);
+        let mut happened = subsets(unknown).map(|subset| acknowledged | subset);
+        happened.any(|happened| self.can_explain_reads(happened, &mut Vec::new()))
     }
 
-    /// Whether the reads can be explained behind those that have been, by what each had.
-    fn explains(&self, happened: Adds, shown: &mut Vec<Adds>) -> bool {
-        let Some(read) = self.reads.get(shown.len()) else {
+    /// Returns whether the remaining reads can be explained, by backtracking. `visible` holds the
+    /// set of adds chosen for each read explained so far.
+    fn can_explain_reads(&self, happened: AddSet, visible: &mut Vec<AddSet>) -> bool {
+        let Some(read) = self.reads.get(visible.len()) else {
             return true;
         };
-        let (node, begun) = (&read.invocation.node, read.invocation.index);
-        let mut least = self
-            .all(|add| add.is_ok() && add.invocation.node == *node && add.completion.index < begun);
-        for (before, had) in self.reads.iter().zip(&*shown) {
-            if before.invocation.node == *node && before.completion.index < begun {
-                least |= had;
+        let (node, invoked_at) = (&read.invocation.node, read.invocation.index);
+        let mut required = self.adds_matching(|add| {
+            add.is_ok() && add.invocation.node == *node && add.completion.index < invoked_at
+        });
+        for (before, seen) in self.reads.iter().zip(&*visible) {
+            if before.invocation.node == *node && before.completion.index < invoked_at {
+                required |= seen;
             }
         }
-        let most = happened & self.all(|add| add.invocation.index < read.completion.index);
+        let allowed =
+            happened & self.adds_matching(|add| add.invocation.index < read.completion.index);
         if read.invocation.is_final {
-            least |= happened;
+            required |= happened;
         }
-        if least & !most != 0 {
+        if required & !allowed != 0 {
             return false;
         }
         let value = read.completion.value.as_i64();
-        subsets(most & !least).any(|more| {
-            if Some(self.sum(least | more)) != value {
+        subsets(allowed & !required).any(|optional| {
+            if Some(self.sum(required | optional)) != value {
                 return false;
             }
-            shown.push(least | more);
-            let is_explained = self.explains(happened, shown);
-            shown.pop();
+            visible.push(required | optional);
+            let is_explained = self.can_explain_reads(happened, visible);
+            visible.pop();
             is_explained
         })
     }
 }
 
-fn subsets(of: Adds) -> impl Iterator<Item = Adds> {
-    let mut next = Some(of);
+fn subsets(set: AddSet) -> impl Iterator<Item = AddSet> {
+    let mut next = Some(set);
     std::iter::from_fn(move || {
         let subset = next?;
-        next = (subset > 0).then(|| (subset - 1) & of);
+        next = (subset > 0).then(|| (subset - 1) & set);
         Some(subset)
     })
 }
@@ -99,21 +102,21 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn what_a_counter_can_show_is_valid_and_of_ones_nothing_else(
-        mut moves in prop::collection::vec(moves(), 0..9),
+    fn check_is_sound_and_exact_for_unit_adds(
+        mut moves in prop::collection::vec(arb_action(), 0..9),
         end in 0..4i64,
         are_ones in any::<bool>(),
     ) {
         if are_ones {
             for step in &mut moves {
-                if let Move::Add { delta, .. } = step {
+                if let Action::Add { delta, .. } = step {
                     *delta = 1;
                 }
             }
         }
-        let end = acknowledged(&moves) + end;
-        let is_possible = Finished::of(play(&moves, [end; 2])).is_possible();
-        let result = judge(play(&moves, [end; 2]));
+        let end = acknowledged_sum(&moves) + end;
+        let is_possible = CompletedOps::from_history(build_history(&moves, [end; 2])).is_valid();
+        let result = check(build_history(&moves, [end; 2]));
         if is_possible || are_ones {
             prop_assert_eq!(result.verdict != Verdict::Invalid, is_possible, "{:?}", result);
         }

@@ -1,22 +1,28 @@
-//! Describes impossible final values. A history does not show which adds make up a sum, so no add
-//! is named.
+//! Explanations of impossible counter values. A history does not show which adds make up a total,
+//! so the explanations never blame a particular add.
 
-use super::{Counter, Shown, Sums, violation};
+use super::{CounterChecker, ObservedRead, SubsetSums, new_violation};
 use crate::judge::outcome::Violation;
-use crate::words::listed;
+use crate::words::format_list;
 
-impl Counter<'_> {
-    /// The violation of nodes that end with a value that no choice of indeterminate adds explains.
-    pub(super) fn explain(&self, value: i128, reads: &[u32], unknown: &Sums) -> Violation {
+impl CounterChecker<'_> {
+    /// Builds the violation for final reads whose value no subset of the indeterminate adds
+    /// explains.
+    pub(super) fn final_value_violation(
+        &self,
+        value: i128,
+        reads: &[u32],
+        sums: &SubsetSums,
+    ) -> Violation {
         let sum = self.acknowledged.sum();
-        let (least, most) = (unknown.least(), unknown.greatest());
+        let (least, most) = (sums.min_sum(), sums.max_sum());
         let [low, high] = [least, most].map(|more| sum.saturating_add(more));
-        let proof = self.proved.least().filter(|_| least > 0 && value < low);
-        let expected = match proof {
-            Some((_, Shown { op, value, .. })) => format!(
+        let lower_bound = self.lower_bounds.max().filter(|_| least > 0 && value < low);
+        let expected = match lower_bound {
+            Some((_, ObservedRead { op, value, .. })) => format!(
                 "at least {low}. Acknowledged adds total {sum}, and {} read {value}, which proves \
                  that indeterminate adds contributed at least {least}.",
-                self.cite(op)
+                self.op_label(op)
             ),
             None if (least, most) == (0, 0) => format!("{sum} (the sum of acknowledged adds)."),
             None if least == most => format!(
@@ -27,46 +33,51 @@ impl Counter<'_> {
                  indeterminate adds)."
             ),
         };
-        let mut text = format!(
+        let mut summary = format!(
             "{} returned {value}, expected {expected}",
-            self.final_reads_of(reads)
+            self.format_final_reads(reads)
         );
         if (low..=high).contains(&value) {
-            text += " No subset of the indeterminate adds gives that total.";
+            summary += " No subset of the indeterminate adds gives that total.";
         }
         let kind = if value < low {
             "lost-add"
         } else {
             "phantom-add"
         };
-        violation(kind, text, reads.iter().copied())
+        new_violation(kind, summary, reads.iter().copied())
     }
 
-    /// Names final reads: "n2's final read (op 705)".
-    fn final_reads_of(&self, reads: &[u32]) -> String {
+    /// Formats references to final reads, as in "n2's final read (op 705)".
+    fn format_final_reads(&self, reads: &[u32]) -> String {
         if let [read] = *reads {
-            return format!("{}'s final read ({})", self.name(read), self.cite(read));
+            return format!(
+                "{}'s final read ({})",
+                self.node_name(read),
+                self.op_label(read)
+            );
         }
-        let named = |read: &u32| format!("{} ({})", self.name(*read), self.cite(*read));
-        let named: Vec<String> = reads.iter().map(named).collect();
-        format!("the final reads on {}", listed(&named))
+        let label = |read: &u32| format!("{} ({})", self.node_name(*read), self.op_label(*read));
+        let labels: Vec<String> = reads.iter().map(label).collect();
+        format!("the final reads on {}", format_list(&labels))
     }
 
-    /// The violation of a read that shows more than can have been added by then.
-    pub(super) fn too_much(&self, shown: Shown, excess: i128) -> Violation {
-        let text = format!(
+    /// Builds the violation for a read that exceeds the highest total possible at its time by
+    /// `excess`.
+    pub(super) fn excess_violation(&self, observed: ObservedRead, excess: i128) -> Violation {
+        let summary = format!(
             "{} read {} on {}, which is {excess} more than the highest total possible at that time \
              (excluding failed adds).",
-            self.cite(shown.op),
-            shown.value,
-            self.name(shown.op)
+            self.op_label(observed.op),
+            observed.value,
+            self.node_name(observed.op)
         );
-        violation("phantom-add", text, [shown.op])
+        new_violation("phantom-add", summary, [observed.op])
     }
 
-    /// The nodes that were read: "n0, n1 and n2".
-    pub(super) fn nodes_of(&self, reads: &[u32]) -> String {
-        let names = reads.iter().map(|read| self.name(*read).to_owned());
-        listed(&names.collect::<Vec<String>>())
+    /// Formats the nodes that served `reads`, as in "n0, n1 and n2".
+    pub(super) fn format_nodes(&self, reads: &[u32]) -> String {
+        let names = reads.iter().map(|read| self.node_name(*read).to_owned());
+        format_list(&names.collect::<Vec<String>>())
     }
 }

@@ -1,17 +1,19 @@
-//! Eventual consistency of a counter that is added to and read at several nodes.
+//! Eventual consistency of a replicated counter.
 //!
-//! - The last final read of a node is the sum of all acknowledged adds and of some subset of the
-//!   indeterminate ones; and it is the same on every node.
-//! - A read contains what its node had acknowledged before the read was invoked, and nothing that
-//!   had not been invoked when it completed.
-//! - Where nothing is subtracted, what was shown stays: a node shows it from then on, and what it
-//!   acknowledged since comes on top of that. In the end it is there on all nodes, and so is what
-//!   any of them acknowledged since. With that a read proves which indeterminate adds took effect.
+//! - The last final read of each node must equal the sum of all acknowledged adds plus some subset
+//!   of the indeterminate adds. All nodes must return the same value.
+//! - A read must include the adds that its node acknowledged before the read started. It must not
+//!   include adds that started after it completed.
+//! - If nothing is subtracted, reads are monotonic. A node must return at least its previous read
+//!   plus the adds it has acknowledged since. Likewise, final reads must return at least any
+//!   earlier read plus the adds that any node has acknowledged since. A read can therefore prove
+//!   that indeterminate adds took effect.
 //!
-//! A read need not contain what *other* nodes had acknowledged before: a replicated counter cannot
-//! know it during a partition. Such reads are a figure, `stale_reads`.
+//! A read may miss adds that *other* nodes have acknowledged, which is unavoidable during a
+//! partition. Such reads are only counted, in the `stale_reads` statistic.
 //!
-//! Takes `O(n log n)` for n operations, and the number of different sums of indeterminate adds.
+//! Runs in `O(n log n)` for `n` operations, plus the time to compute the subset sums of the
+//! indeterminate adds.
 
 mod explain;
 mod proved;
@@ -22,94 +24,100 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 use serde_json::{Map, Number, Value};
 
-use super::{amount, function, unsupported, violation};
+use super::{canonical_function, new_violation, parse_integer, unsupported_op};
 use crate::EventKind;
-use crate::judge::outcome::{Judgement, UnsupportedOp, Violation};
-use crate::recorded::{History, Recorded, Replicas};
-use crate::run::{Findings, not_tested};
-use crate::words::natural_order;
-use proved::{Proved, Shown};
-use sums::Sums;
+use crate::judge::outcome::{Report, UnsupportedOp, Violation};
+use crate::recorded::{History, Op, Replicas};
+use crate::run::{AnomalyCollector, not_tested_summary};
+use crate::words::natural_cmp;
+use proved::{LowerBounds, ObservedRead};
+use sums::SubsetSums;
 
-/// Judges a history of `add` (its argument is the difference) and `read`.
-pub(in crate::judge) fn judge(history: &History) -> Result<Judgement, UnsupportedOp> {
-    Ok(Counter::of(history)?.judgement())
+/// Checks a history of `add` (whose argument is the delta) and `read` for eventual consistency.
+///
+/// # Errors
+///
+/// Fails if the history contains any other function.
+pub(in crate::judge) fn check(history: &History) -> Result<Report, UnsupportedOp> {
+    Ok(CounterChecker::from_history(history)?.into_report())
 }
 
-/// Whether all nodes that were read in the end show the same possible sum.
+/// Returns whether there is at least one final read, and all nodes' last final reads agree on a
+/// possible total.
 pub(in crate::judge) fn has_converged(history: &History) -> bool {
-    Counter::of(history).is_ok_and(|counter| {
-        let (findings, _) = counter.judge_final();
-        findings.is_empty() && counter.final_reads().next().is_some()
+    CounterChecker::from_history(history).is_ok_and(|counter| {
+        let (violations, _) = counter.check_final_reads();
+        violations.is_empty() && counter.final_reads().next().is_some()
     })
 }
 
-/// What is known of the counter after all events.
-struct Counter<'a> {
+/// The state accumulated by processing the events of a counter history in order.
+struct CounterChecker<'a> {
     history: &'a History,
     replicas: Replicas,
-    attempted: Span,
-    acknowledged: Span,
-    /// By replica.
-    nodes: Vec<Node>,
-    indeterminate: Vec<Add>,
-    /// By reads of all nodes but the final ones, which are compared with each other.
-    proved: Proved,
-    pending_reads: FxHashMap<u32, Bounds>,
+    attempted: DeltaSum,
+    acknowledged: DeltaSum,
+    /// Indexed by replica.
+    nodes: Vec<ReplicaState>,
+    indeterminate: Vec<IndeterminateAdd>,
+    /// Lower bounds from the non-final reads of all nodes. Final reads are compared with each other
+    /// instead.
+    lower_bounds: LowerBounds,
+    pending_reads: FxHashMap<u32, ReadBounds>,
     reads: u64,
-    not_integers: u64,
+    non_integer_count: u64,
     stale_reads: u64,
-    stale_worst: i128,
-    misreads: Findings<Violation>,
-    regressions: Findings<Violation>,
+    max_staleness: i128,
+    out_of_bounds: AnomalyCollector<Violation>,
+    regressions: AnomalyCollector<Violation>,
 }
 
-/// A sum of differences, the positive and the negative ones apart.
+/// A sum of deltas that tracks the positive and the negative ones separately.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Span {
-    up: i128,
-    down: i128,
+struct DeltaSum {
+    positive: i128,
+    negative: i128,
 }
 
-impl Span {
+impl DeltaSum {
     fn add(&mut self, delta: i128) {
-        self.up = self.up.saturating_add(delta.max(0));
-        self.down = self.down.saturating_add(delta.min(0));
+        self.positive = self.positive.saturating_add(delta.max(0));
+        self.negative = self.negative.saturating_add(delta.min(0));
     }
 
     fn remove(&mut self, delta: i128) {
-        self.up = self.up.saturating_sub(delta.max(0));
-        self.down = self.down.saturating_sub(delta.min(0));
+        self.positive = self.positive.saturating_sub(delta.max(0));
+        self.negative = self.negative.saturating_sub(delta.min(0));
     }
 
     fn sum(self) -> i128 {
-        self.up.saturating_add(self.down)
+        self.positive.saturating_add(self.negative)
     }
 }
 
 /// An add that may have taken effect.
 #[derive(Debug, Clone)]
-struct Add {
+struct IndeterminateAdd {
     op: u32,
     delta: i128,
 }
 
-/// A node's copy of the counter.
+/// The acknowledged adds and observed reads of one replica.
 #[derive(Debug, Default)]
-struct Node {
-    acknowledged: Span,
-    /// By its own reads and adds.
-    proved: Proved,
-    /// Its last final read.
-    last: Option<FinalRead>,
+struct ReplicaState {
+    acknowledged: DeltaSum,
+    /// Lower bounds from this replica's own reads and adds.
+    lower_bounds: LowerBounds,
+    /// The last final read of this replica.
+    final_read: Option<FinalRead>,
 }
 
-/// What a read had to contain when it was invoked.
+/// The acknowledged adds and the lower bound at the time when a read was invoked.
 #[derive(Debug, Clone, Copy)]
-struct Bounds {
-    here: Span,
-    anywhere: Span,
-    floor: Option<(i128, Shown)>,
+struct ReadBounds {
+    local: DeltaSum,
+    global: DeltaSum,
+    lower_bound: Option<(i128, ObservedRead)>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -118,34 +126,39 @@ struct FinalRead {
     op: u32,
 }
 
-impl<'a> Counter<'a> {
-    fn of(history: &'a History) -> Result<Self, UnsupportedOp> {
-        let replicas = Replicas::of(history, |op| function(history, op) == "read");
+impl<'a> CounterChecker<'a> {
+    fn from_history(history: &'a History) -> Result<Self, UnsupportedOp> {
+        let replicas =
+            Replicas::from_history(history, |op| canonical_function(history, op) == "read");
         let mut counter = Self {
             history,
-            attempted: Span::default(),
-            acknowledged: Span::default(),
-            nodes: replicas.names.iter().map(|_| Node::default()).collect(),
+            attempted: DeltaSum::default(),
+            acknowledged: DeltaSum::default(),
+            nodes: replicas
+                .names
+                .iter()
+                .map(|_| ReplicaState::default())
+                .collect(),
             replicas,
             indeterminate: Vec::new(),
-            proved: Proved::default(),
+            lower_bounds: LowerBounds::default(),
             pending_reads: FxHashMap::default(),
             reads: 0,
-            not_integers: 0,
+            non_integer_count: 0,
             stale_reads: 0,
-            stale_worst: 0,
-            misreads: Findings::new(),
-            regressions: Findings::new(),
+            max_staleness: 0,
+            out_of_bounds: AnomalyCollector::new(),
+            regressions: AnomalyCollector::new(),
         };
-        for (number, completes) in history.events() {
+        for (number, is_completion) in history.events() {
             let op = &history.ops[number as usize];
-            match (function(history, op), completes) {
-                ("add", false) => counter.add_invoked(number, op),
-                ("add", true) => counter.add_completed(number, op),
-                ("read", false) => counter.read_invoked(number),
-                ("read", true) => counter.read_completed(number, op),
+            match (canonical_function(history, op), is_completion) {
+                ("add", false) => counter.on_add_invoke(number, op),
+                ("add", true) => counter.on_add_complete(number, op),
+                ("read", false) => counter.on_read_invoke(number),
+                ("read", true) => counter.on_read_complete(number, op),
                 _ => {
-                    return Err(unsupported(
+                    return Err(unsupported_op(
                         op,
                         "unknown counter function (expected add or read)",
                     ));
@@ -155,213 +168,240 @@ impl<'a> Counter<'a> {
         Ok(counter)
     }
 
-    fn node(&self, op: u32) -> u32 {
-        self.replicas.of_op[op as usize]
+    fn node_index(&self, op: u32) -> u32 {
+        self.replicas.replica_by_op[op as usize]
     }
 
-    fn name(&self, op: u32) -> &str {
-        &self.replicas.names[self.node(op) as usize]
+    fn node_name(&self, op: u32) -> &str {
+        &self.replicas.names[self.node_index(op) as usize]
     }
 
-    fn cite(&self, op: u32) -> String {
-        self.history.cite(op)
+    fn op_label(&self, op: u32) -> String {
+        self.history.op_label(op)
     }
 
-    fn add_invoked(&mut self, number: u32, op: &Recorded) {
-        let Some(delta) = amount(self.history, op.argument) else {
-            self.not_integers += 1;
+    fn on_add_invoke(&mut self, number: u32, op: &Op) {
+        let Some(delta) = parse_integer(self.history, op.argument) else {
+            self.non_integer_count += 1;
             return;
         };
         self.attempted.add(delta);
         if op.is_indeterminate() {
-            self.indeterminate.push(Add { op: number, delta });
+            self.indeterminate
+                .push(IndeterminateAdd { op: number, delta });
         }
     }
 
-    fn add_completed(&mut self, op: u32, recorded: &Recorded) {
-        let Some(delta) = amount(self.history, recorded.argument) else {
+    fn on_add_complete(&mut self, op: u32, recorded: &Op) {
+        let Some(delta) = parse_integer(self.history, recorded.argument) else {
             return;
         };
-        if recorded.end == EventKind::Fail {
+        if recorded.outcome == EventKind::Fail {
             self.attempted.remove(delta);
             return;
         }
-        let node = self.node(op);
+        let node = self.node_index(op);
         let replica = &mut self.nodes[node as usize];
         replica.acknowledged.add(delta);
-        replica.proved.add(recorded.call, delta);
-        self.proved.add(recorded.call, delta);
+        replica.lower_bounds.record_add(recorded.call, delta);
+        self.lower_bounds.record_add(recorded.call, delta);
         self.acknowledged.add(delta);
     }
 
-    fn read_invoked(&mut self, op: u32) {
-        let node = &self.nodes[self.node(op) as usize];
-        let bounds = Bounds {
-            here: node.acknowledged,
-            anywhere: self.acknowledged,
-            floor: node.proved.least(),
+    fn on_read_invoke(&mut self, op: u32) {
+        let node = &self.nodes[self.node_index(op) as usize];
+        let bounds = ReadBounds {
+            local: node.acknowledged,
+            global: self.acknowledged,
+            lower_bound: node.lower_bounds.max(),
         };
         self.pending_reads.insert(op, bounds);
     }
 
-    fn read_completed(&mut self, op: u32, recorded: &Recorded) {
+    fn on_read_complete(&mut self, op: u32, recorded: &Op) {
         let bounds = self.pending_reads.remove(&op);
-        let (Some(bounds), EventKind::Ok) = (bounds, recorded.end) else {
+        let (Some(bounds), EventKind::Ok) = (bounds, recorded.outcome) else {
             return;
         };
-        let Some(value) = amount(self.history, recorded.answer) else {
-            self.not_integers += 1;
+        let Some(value) = parse_integer(self.history, recorded.response) else {
+            self.non_integer_count += 1;
             return;
         };
         self.reads += 1;
-        self.judge_bounds(op, bounds, value);
-        self.judge_direction(op, bounds, value);
+        self.check_bounds(op, bounds, value);
+        self.check_monotonicity(op, bounds, value);
         let is_final = self.replicas.is_final[op as usize];
-        // What cannot have been there proves nothing.
-        if value <= self.attempted.up {
-            let shown = Shown::new(op, recorded, value);
-            let node = self.node(op) as usize;
-            self.nodes[node].proved.read(shown);
+        // An impossibly high value must not become a lower bound for later reads.
+        if value <= self.attempted.positive {
+            let observed = ObservedRead::new(op, recorded, value);
+            let node = self.node_index(op) as usize;
+            self.nodes[node].lower_bounds.record_read(observed);
             if !is_final {
-                self.proved.read(shown);
+                self.lower_bounds.record_read(observed);
             }
         }
-        let last = &mut self.nodes[self.replicas.of_op[op as usize] as usize].last;
+        let last = &mut self.nodes[self.replicas.replica_by_op[op as usize] as usize].final_read;
         if is_final && last.is_none_or(|last| last.op < op) {
             *last = Some(FinalRead { value, op });
         }
     }
 
-    fn judge_bounds(&mut self, op: u32, bounds: Bounds, value: i128) {
-        let low = bounds.here.up.saturating_add(self.attempted.down);
-        let high = self.attempted.up.saturating_add(bounds.here.down);
-        let read = || format!("{} read {value} on {}", self.cite(op), self.name(op));
+    fn check_bounds(&mut self, op: u32, bounds: ReadBounds, value: i128) {
+        let low = bounds
+            .local
+            .positive
+            .saturating_add(self.attempted.negative);
+        let high = self
+            .attempted
+            .positive
+            .saturating_add(bounds.local.negative);
+        let read = || {
+            format!(
+                "{} read {value} on {}",
+                self.op_label(op),
+                self.node_name(op)
+            )
+        };
         let found = if value < low {
-            let text = format!(
+            let summary = format!(
                 "{}, expected at least {low} given the adds that this node had already \
                  acknowledged.",
                 read()
             );
-            Some(violation("lost-add", text, [op]))
+            Some(new_violation("lost-add", summary, [op]))
         } else if value > high {
-            let text = format!(
+            let summary = format!(
                 "{}, expected at most {high} given the adds that had started by then.",
                 read()
             );
-            Some(violation("phantom-add", text, [op]))
+            Some(new_violation("phantom-add", summary, [op]))
         } else {
             None
         };
         if let Some(found) = found {
-            self.misreads.add(|| found);
+            self.out_of_bounds.push_with(|| found);
         }
-        let expected = bounds.anywhere.up.saturating_add(self.attempted.down);
+        let expected = bounds
+            .global
+            .positive
+            .saturating_add(self.attempted.negative);
         if value < expected {
             self.stale_reads += 1;
-            self.stale_worst = self.stale_worst.max(expected.saturating_sub(value));
+            self.max_staleness = self.max_staleness.max(expected.saturating_sub(value));
         }
     }
 
-    /// A node that only adds never shows less than it has shown and acknowledged since.
-    fn judge_direction(&mut self, op: u32, bounds: Bounds, value: i128) {
-        let only_grows = self.attempted.down == 0;
-        let floor = bounds.floor.filter(|(floor, _)| value < *floor);
-        let Some((floor, shown)) = floor.filter(|_| only_grows) else {
+    /// Checks that a read returns at least an earlier read of its node plus the adds that the node
+    /// has acknowledged since. Applies only if nothing has been subtracted.
+    fn check_monotonicity(&mut self, op: u32, bounds: ReadBounds, value: i128) {
+        let only_grows = self.attempted.negative == 0;
+        let floor = bounds.lower_bound.filter(|(floor, _)| value < *floor);
+        let Some((floor, observed)) = floor.filter(|_| only_grows) else {
             return;
         };
-        let (node, earlier, before) = (self.name(op), self.cite(shown.op), shown.value);
-        let this = self.cite(op);
+        let (node, earlier, before) = (
+            self.node_name(op),
+            self.op_label(observed.op),
+            observed.value,
+        );
+        let this = self.op_label(op);
         if value < before {
-            let text = format!(
+            let summary = format!(
                 "{this} read {value} on {node}, after {earlier} had read {before} on the same \
                  node. Nothing had been subtracted."
             );
-            let ops = [shown.op, op];
+            let ops = [observed.op, op];
             self.regressions
-                .add(|| violation("counter-regress", text, ops));
+                .push_with(|| new_violation("counter-regress", summary, ops));
         } else {
-            let text = format!(
+            let summary = format!(
                 "{this} read {value} on {node}, expected at least {floor}. The node had returned \
                  {before} ({earlier}) and then acknowledged adds totaling {}.",
                 floor.saturating_sub(before)
             );
-            let ops = [shown.op, op];
-            self.misreads.add(|| violation("lost-add", text, ops));
+            let ops = [observed.op, op];
+            self.out_of_bounds
+                .push_with(|| new_violation("lost-add", summary, ops));
         }
     }
 
     fn final_reads(&self) -> impl Iterator<Item = FinalRead> {
-        self.nodes.iter().filter_map(|node| node.last)
+        self.nodes.iter().filter_map(|node| node.final_read)
     }
 
-    /// The final reads by value, those of each value in the order of their nodes.
-    fn final_groups(&self) -> BTreeMap<i128, Vec<u32>> {
+    /// Groups the final reads by value. Each group is sorted by node name.
+    fn final_reads_by_value(&self) -> BTreeMap<i128, Vec<u32>> {
         let mut groups: BTreeMap<i128, Vec<u32>> = BTreeMap::new();
         for read in self.final_reads() {
             groups.entry(read.value).or_default().push(read.op);
         }
         for reads in groups.values_mut() {
-            reads.sort_by(|a, b| natural_order(self.name(*a), self.name(*b)));
+            reads.sort_by(|a, b| natural_cmp(self.node_name(*a), self.node_name(*b)));
         }
         groups
     }
 
-    /// Judges the last final reads. Also returns the number of undecided values.
-    fn judge_final(&self) -> (Findings<Violation>, u64) {
-        let groups = self.final_groups();
+    /// Checks the last final read of each node. Returns the violations and the number of values
+    /// that could not be decided.
+    fn check_final_reads(&self) -> (AnomalyCollector<Violation>, u64) {
+        let groups = self.final_reads_by_value();
         let sum = self.acknowledged.sum();
-        let (mut findings, mut undecided) = (Findings::new(), 0);
-        let unknown = self.indeterminate_sums(&mut findings);
+        let (mut violations, mut undecided) = (AnomalyCollector::new(), 0);
+        let sums = self.indeterminate_sums(&mut violations);
         for (value, reads) in &groups {
-            match unknown.contains(value.saturating_sub(sum)) {
+            match sums.contains(value.saturating_sub(sum)) {
                 Some(true) => {}
-                Some(false) => findings.add(|| self.explain(*value, reads, &unknown)),
+                Some(false) => {
+                    violations.push_with(|| self.final_value_violation(*value, reads, &sums))
+                }
                 None => undecided += 1,
             }
         }
-        let mut disagreement = Findings::new();
+        let mut disagreement = AnomalyCollector::new();
         if groups.len() > 1 {
-            disagreement.add(|| self.diverged(&groups));
+            disagreement.push_with(|| self.divergence_violation(&groups));
         }
-        (findings.then(disagreement), undecided)
+        (violations.chain(disagreement), undecided)
     }
 
-    /// The possible sums of indeterminate adds.
-    fn indeterminate_sums(&self, findings: &mut Findings<Violation>) -> Sums {
+    /// Returns the totals that indeterminate adds can have contributed, given the reads. Reports
+    /// reads that exceed every possible total.
+    fn indeterminate_sums(&self, violations: &mut AnomalyCollector<Violation>) -> SubsetSums {
         let mut adds = self.indeterminate.iter().peekable();
-        let mut sums = Sums::default();
-        let only_grows = self.attempted.down == 0;
-        for (least, shown) in self.proved.floors().take_while(|_| only_grows) {
-            let call = |add: &Add| self.history.ops[add.op as usize].call;
-            let invoked = std::iter::from_fn(|| adds.next_if(|add| call(add) < shown.ret));
+        let mut sums = SubsetSums::default();
+        let only_grows = self.attempted.negative == 0;
+        for (lower_bound, observed) in self.lower_bounds.iter().take_while(|_| only_grows) {
+            let call = |add: &IndeterminateAdd| self.history.ops[add.op as usize].call;
+            let invoked = std::iter::from_fn(|| adds.next_if(|add| call(add) < observed.ret));
             sums.extend(invoked.map(|add| add.delta));
-            let floor = least.saturating_sub(self.acknowledged.sum());
-            if floor > sums.greatest() {
-                let excess = floor.saturating_sub(sums.greatest());
-                findings.add(|| self.too_much(shown, excess));
+            let floor = lower_bound.saturating_sub(self.acknowledged.sum());
+            if floor > sums.max_sum() {
+                let excess = floor.saturating_sub(sums.max_sum());
+                violations.push_with(|| self.excess_violation(observed, excess));
             }
-            sums.keep_from(floor);
+            sums.retain_at_least(floor);
         }
         sums.extend(adds.map(|add| add.delta));
         sums
     }
 
-    /// Nodes that end with different values.
-    fn diverged(&self, groups: &BTreeMap<i128, Vec<u32>>) -> Violation {
-        let ends = groups.iter();
-        let ends = ends.map(|(value, reads)| format!("{value} on {}", self.nodes_of(reads)));
-        let ends: Vec<String> = ends.collect();
-        let text = format!("the final reads returned {}.", ends.join(", and "));
-        violation("diverged", text, groups.values().flatten().copied())
+    /// Builds the violation for final reads that returned different values.
+    fn divergence_violation(&self, groups: &BTreeMap<i128, Vec<u32>>) -> Violation {
+        let results = groups.iter();
+        let results =
+            results.map(|(value, reads)| format!("{value} on {}", self.format_nodes(reads)));
+        let results: Vec<String> = results.collect();
+        let summary = format!("the final reads returned {}.", results.join(", and "));
+        new_violation("diverged", summary, groups.values().flatten().copied())
     }
 
-    fn judgement(mut self) -> Judgement {
-        let (finals, undecided) = self.judge_final();
-        let misreads = std::mem::take(&mut self.misreads);
+    fn into_report(mut self) -> Report {
+        let (finals, undecided) = self.check_final_reads();
+        let out_of_bounds = std::mem::take(&mut self.out_of_bounds);
         let regressions = std::mem::take(&mut self.regressions);
-        let findings = finals.then(misreads).then(regressions);
-        let not_tested = &*not_tested("nothing was added");
-        let doubt = if self.not_integers > 0 {
+        let violations = finals.chain(out_of_bounds).chain(regressions);
+        let not_tested = &*not_tested_summary("nothing was added");
+        let unknown_reason = if self.non_integer_count > 0 {
             Some("Some values are not integers, so the total could not be checked.")
         } else if self.final_reads().next().is_none() {
             Some("No final read succeeded, so lost updates could not be checked.")
@@ -370,41 +410,46 @@ impl<'a> Counter<'a> {
                 "Could not check for lost updates: indeterminate adds leave too many possible \
                  totals.",
             )
-        } else if self.acknowledged == Span::default() {
+        } else if self.acknowledged == DeltaSum::default() {
             Some(not_tested)
         } else {
             None
         };
         let sum = self.acknowledged.sum();
-        Judgement {
+        Report {
             noun: "counter",
-            objects: 1,
-            judged: self.history.ops.len(),
-            doubt: doubt.map(str::to_owned),
-            finding: Some(format!(
+            object_count: 1,
+            checked_ops: self.history.ops.len(),
+            unknown_reason: unknown_reason.map(str::to_owned),
+            valid_summary: Some(format!(
                 "All nodes converged on a correct total (acknowledged adds sum to {sum})."
             )),
-            figures: self.figures(),
-            ..Judgement::of(findings)
+            stats: self.stats(),
+            ..Report::from_violations(violations)
         }
     }
 
-    fn figures(&self) -> BTreeMap<&'static str, Value> {
+    fn stats(&self) -> BTreeMap<&'static str, Value> {
         let finals = self.final_reads();
-        let finals = finals.map(|read| (self.name(read.op).to_owned(), number(read.value)));
+        let finals = finals.map(|read| {
+            (
+                self.node_name(read.op).to_owned(),
+                to_json_number(read.value),
+            )
+        });
         [
-            ("acknowledged_sum", number(self.acknowledged.sum())),
+            ("acknowledged_sum", to_json_number(self.acknowledged.sum())),
             ("unknown_adds", self.indeterminate.len().into()),
             ("final_values", finals.collect::<Map<_, _>>().into()),
             ("reads", self.reads.into()),
             ("stale_reads", self.stale_reads.into()),
-            ("stale_worst", number(self.stale_worst)),
+            ("stale_worst", to_json_number(self.max_staleness)),
         ]
         .into()
     }
 }
 
-fn number(n: i128) -> Value {
+fn to_json_number(n: i128) -> Value {
     Number::from_i128(n).map_or(Value::Null, Value::Number)
 }
 

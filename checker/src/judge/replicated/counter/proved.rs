@@ -1,86 +1,91 @@
-//! What a read proves of all that follows: the sum it showed is there, and every add that began
-//! after it and was acknowledged comes on top of that. So it does not matter whether it was known
-//! of the adds in that sum that they had happened.
+//! Lower bounds that reads establish for an increment-only counter.
+//!
+//! After a read, the total is at least the returned value plus every acknowledged add that started
+//! after the read completed. This holds even if the value includes indeterminate adds.
 
-use crate::recorded::Recorded;
+use crate::recorded::Op;
 
-/// What reads prove of later sums, where nothing is subtracted.
+/// The lower bounds on the current total that earlier reads imply. Valid only if nothing is
+/// subtracted.
 #[derive(Debug, Default)]
-pub(super) struct Proved {
-    /// In the order in which they ended; without those that prove no more than an earlier one,
-    /// which is so for ever: what comes on top of a read comes on top of all earlier ones.
-    shown: Vec<Shown>,
-    least: i128,
+pub(super) struct LowerBounds {
+    /// Reads in completion order, with strictly increasing bounds. A read whose bound does not
+    /// exceed an earlier one is dropped for good, because any add that raises its bound also raises
+    /// the earlier one.
+    reads: Vec<ObservedRead>,
+    max_bound: i128,
 }
 
-/// A read, and what it proves.
+/// A completed read that establishes a lower bound.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Shown {
-    /// The operation, by number.
+pub(super) struct ObservedRead {
+    /// The index of the operation in the history.
     pub(super) op: u32,
-    /// The sum that it returned.
+    /// The total that the read returned.
     pub(super) value: i128,
-    /// The position of its completion.
+    /// The position of the read's completion.
     pub(super) ret: u32,
-    /// How much more it proves than the read before it in the list.
-    more: i128,
+    /// The difference between this read's bound and that of the previous read in the list.
+    increment: i128,
 }
 
-impl Shown {
-    pub(super) fn new(op: u32, recorded: &Recorded, value: i128) -> Self {
+impl ObservedRead {
+    /// Creates an entry for the read with index `op`, which returned `value`.
+    pub(super) fn new(op: u32, recorded: &Op, value: i128) -> Self {
         Self {
             op,
             value,
             ret: recorded.ret,
-            more: 0,
+            increment: 0,
         }
     }
 }
 
-impl Proved {
-    /// Takes a read that has completed.
-    pub(super) fn read(&mut self, shown: Shown) {
-        if shown.value > self.least {
-            let more = shown.value.saturating_sub(self.least);
-            self.least = shown.value;
-            self.shown.push(Shown { more, ..shown });
+impl LowerBounds {
+    /// Records a completed read, if it raises the lower bound.
+    pub(super) fn record_read(&mut self, read: ObservedRead) {
+        if read.value > self.max_bound {
+            let increment = read.value.saturating_sub(self.max_bound);
+            self.max_bound = read.value;
+            self.reads.push(ObservedRead { increment, ..read });
         }
     }
 
-    /// Takes an add that was acknowledged. Takes `O(log n)` for n reads, and amortized as long as
-    /// there are reads that ended after the add began.
-    pub(super) fn add(&mut self, call: u32, delta: i128) {
-        let later = self.shown.partition_point(|shown| shown.ret < call);
+    /// Records an acknowledged add that was invoked at position `call`. Takes `O(log n)` for `n`
+    /// reads, plus time linear in the number of reads that completed after `call`.
+    pub(super) fn record_add(&mut self, call: u32, delta: i128) {
+        let later = self.reads.partition_point(|shown| shown.ret < call);
         if later == 0 || delta <= 0 {
             return;
         }
-        self.shown[0].more = self.shown[0].more.saturating_add(delta);
-        // Reads that ended later may have it in their sums already.
-        let (mut left, mut useless) = (delta, 0);
-        for shown in &mut self.shown[later..] {
-            let both = left.min(shown.more);
-            (left, shown.more) = (left - both, shown.more - both);
-            if shown.more > 0 {
+        self.reads[0].increment = self.reads[0].increment.saturating_add(delta);
+        // Reads that completed after the add started may already include it.
+        let (mut remaining, mut redundant) = (delta, 0);
+        for read in &mut self.reads[later..] {
+            let overlap = remaining.min(read.increment);
+            (remaining, read.increment) = (remaining - overlap, read.increment - overlap);
+            if read.increment > 0 {
                 break;
             }
-            useless += 1;
+            redundant += 1;
         }
-        self.shown.drain(later..later + useless);
-        self.least = self.least.saturating_add(left);
+        self.reads.drain(later..later + redundant);
+        self.max_bound = self.max_bound.saturating_add(remaining);
     }
 
-    /// What there is at least by now, and the read that proves it.
-    pub(super) fn least(&self) -> Option<(i128, Shown)> {
-        Some((self.least, *self.shown.last()?))
+    /// Returns the greatest lower bound and the read that establishes it, or `None` if there is no
+    /// such read.
+    pub(super) fn max(&self) -> Option<(i128, ObservedRead)> {
+        Some((self.max_bound, *self.reads.last()?))
     }
 
-    /// Reads in the order in which they ended, and what each proves of the sum by now: more and
-    /// more.
-    pub(super) fn floors(&self) -> impl Iterator<Item = (i128, Shown)> {
-        let mut least = 0_i128;
-        self.shown.iter().map(move |shown| {
-            least = least.saturating_add(shown.more);
-            (least, *shown)
+    /// Returns each retained read with the lower bound it now implies, in completion order. The
+    /// bounds are increasing.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (i128, ObservedRead)> {
+        let mut bound = 0_i128;
+        self.reads.iter().map(move |shown| {
+            bound = bound.saturating_add(shown.increment);
+            (bound, *shown)
         })
     }
 }

@@ -1,23 +1,24 @@
-//! Small counters that pass and fail, and the check against brute force.
+//! Example-based tests of the replicated counter checker, and comparisons with brute force.
 
 use proptest::prelude::*;
 
 use serde_json::Value;
 
-use crate::judge::replicated::views::{self, OwnUpdates};
-use crate::run::test_history::{Step, TestHistory};
+use crate::judge::replicated::views::{self, LocalVisibility};
+use crate::run::test_history::{TestEvent, TestHistory};
 use crate::run::{CheckResult, Operation};
 use crate::{Budget, Level, ModelKind, Verdict};
 
-pub(super) fn judge(history: TestHistory) -> CheckResult {
-    history.judge(ModelKind::Counter, Level::Eventual)
+/// Checks a counter history for eventual consistency.
+pub(super) fn check(history: TestHistory) -> CheckResult {
+    history.check(ModelKind::Counter, Level::Eventual)
 }
 
-fn kinds(result: &CheckResult) -> Vec<&str> {
+fn anomaly_kinds(result: &CheckResult) -> Vec<&str> {
     result.anomalies.iter().map(|a| a.kind.as_str()).collect()
 }
 
-/// Adds 5 at n0 and 3 and 4 at n1.
+/// Returns a history that adds 5 on n0, then 3 and 4 on n1.
 fn three_adds() -> TestHistory {
     let mut history = TestHistory::new();
     history.ok("n0", "add", 5, 5);
@@ -26,18 +27,18 @@ fn three_adds() -> TestHistory {
     history
 }
 
-/// Ends with these reads at n0, n1, ...
-fn ending(mut history: TestHistory, values: &[i64]) -> CheckResult {
-    history.finally();
+/// Appends final reads that return `values` on n0, n1 and so on, and checks the history.
+fn check_with_final_reads(mut history: TestHistory, values: &[i64]) -> CheckResult {
+    history.start_final_phase();
     for (n, value) in values.iter().enumerate() {
         history.ok(&format!("n{n}"), "read", (), *value);
     }
-    judge(history)
+    check(history)
 }
 
 #[test]
-fn the_sum_of_all_adds_passes() {
-    let result = ending(three_adds(), &[12, 12]);
+fn sum_of_all_adds_is_valid() {
+    let result = check_with_final_reads(three_adds(), &[12, 12]);
     assert_eq!(result.verdict, Verdict::Valid);
     assert_eq!(result.figures["acknowledged_sum"], 12);
     assert_eq!(result.figures["reads"], 2);
@@ -45,9 +46,9 @@ fn the_sum_of_all_adds_passes() {
 }
 
 #[test]
-fn a_node_that_keeps_its_adds_to_itself_loses_those_of_others() {
-    let result = ending(three_adds(), &[5, 12]);
-    assert_eq!(kinds(&result), ["lost-add", "diverged"]);
+fn unreplicated_adds_are_reported_as_lost() {
+    let result = check_with_final_reads(three_adds(), &[5, 12]);
+    assert_eq!(anomaly_kinds(&result), ["lost-add", "diverged"]);
     assert_eq!(
         result.anomalies[0].summary,
         "Lost updates: n0's final read (op 7) returned 5, expected 12 (the sum of acknowledged \
@@ -61,16 +62,16 @@ fn a_node_that_keeps_its_adds_to_itself_loses_those_of_others() {
 }
 
 #[test]
-fn no_add_is_blamed_because_its_size_fits() {
+fn wrong_total_blames_only_final_reads() {
     for (value, kind) in [(9, "lost-add"), (16, "phantom-add")] {
-        let result = ending(three_adds(), &[value, value]);
-        assert_eq!(kinds(&result)[0], kind);
+        let result = check_with_final_reads(three_adds(), &[value, value]);
+        assert_eq!(anomaly_kinds(&result)[0], kind);
         assert_eq!(result.anomalies[0].ops, [6, 8], "only the final reads");
     }
 }
 
 #[test]
-fn unknown_adds_may_count_or_not_but_not_in_part() {
+fn indeterminate_adds_are_all_or_nothing() {
     for (value, expected) in [
         (12, Verdict::Valid),
         (15, Verdict::Valid),
@@ -83,7 +84,7 @@ fn unknown_adds_may_count_or_not_but_not_in_part() {
         history.info("n1", "add", 3);
         history.fail("n1", "add", 1);
         assert_eq!(
-            ending(history, &[value, value]).verdict,
+            check_with_final_reads(history, &[value, value]).verdict,
             expected,
             "{value}"
         );
@@ -91,153 +92,185 @@ fn unknown_adds_may_count_or_not_but_not_in_part() {
 }
 
 #[test]
-fn the_last_final_read_of_a_node_counts() {
+fn only_last_final_read_must_converge() {
     let mut history = three_adds();
-    history.finally();
+    history.start_final_phase();
     history.ok("n0", "read", (), 5);
     history.ok("n1", "read", (), 7);
-    assert_eq!(ending(history, &[12, 12]).verdict, Verdict::Valid);
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Valid
+    );
 }
 
 #[test]
-fn a_read_may_lack_what_other_nodes_have_but_not_what_its_own_has() {
+fn read_may_miss_remote_adds_but_not_local_ones() {
     let mut history = three_adds();
     history.ok("n0", "read", (), 5);
-    let result = ending(history, &[12, 12]);
+    let result = check_with_final_reads(history, &[12, 12]);
     assert_eq!(result.verdict, Verdict::Valid);
     assert_eq!(result.figures["stale_reads"], 1);
     assert_eq!(result.figures["stale_worst"], 7);
 
     let mut history = three_adds();
     history.ok("n1", "read", (), 6);
-    assert_eq!(kinds(&ending(history, &[12, 12])), ["lost-add"]);
+    assert_eq!(
+        anomaly_kinds(&check_with_final_reads(history, &[12, 12])),
+        ["lost-add"]
+    );
 }
 
 #[test]
-fn nothing_is_read_before_it_was_asked_for() {
+fn read_cannot_exceed_invoked_adds() {
     let mut history = TestHistory::new();
     let add = history.invoke("n0", "add", 2);
     history.ok("n1", "read", (), 2);
     history.ok("n2", "read", (), 3);
     history.complete_ok(add, 2);
-    let result = ending(history, &[2, 2]);
-    assert_eq!(kinds(&result), ["phantom-add"]);
+    let result = check_with_final_reads(history, &[2, 2]);
+    assert_eq!(anomaly_kinds(&result), ["phantom-add"]);
     assert_eq!(result.anomalies[0].nodes, ["n2"]);
 }
 
 #[test]
-fn a_node_never_goes_down_but_overlapping_reads_may() {
+fn reads_are_monotonic_unless_concurrent() {
     let mut history = three_adds();
     let slow = history.invoke("n0", "read", ());
     history.ok("n0", "read", (), 12);
     history.complete_ok(slow, 5);
-    assert_eq!(ending(history, &[12, 12]).verdict, Verdict::Valid);
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Valid
+    );
 
     let mut history = three_adds();
     history.ok("n0", "read", (), 12);
     history.ok("n0", "read", (), 8);
-    let result = ending(history, &[12, 12]);
-    assert_eq!(kinds(&result), ["counter-regress"]);
+    let result = check_with_final_reads(history, &[12, 12]);
+    assert_eq!(anomaly_kinds(&result), ["counter-regress"]);
     assert_eq!(result.anomalies[0].ops, [6, 8]);
 }
 
 #[test]
 fn some_violations_need_no_final_read() {
-    let shows = |values: &[i64]| {
+    let is_invalid = |values: &[i64]| {
         let mut history = three_adds();
         for value in values {
             history.ok("n0", "read", (), *value);
         }
-        judge(history).verdict == Verdict::Invalid
+        check(history).verdict == Verdict::Invalid
     };
-    assert!(!shows(&[5, 12]));
-    assert!(shows(&[13]), "too much");
-    assert!(shows(&[12, 8]), "back");
+    assert!(!is_invalid(&[5, 12]));
+    assert!(is_invalid(&[13]), "the read exceeds the total");
+    assert!(is_invalid(&[12, 8]), "the reads decrease");
 }
 
 #[test]
-fn the_first_read_that_showed_more_is_named() {
+fn regression_cites_first_higher_read() {
     let mut history = three_adds();
     history.ok("n0", "read", (), 12);
     history.ok("n0", "read", (), 12);
     history.ok("n0", "read", (), 8);
-    let result = ending(history, &[12, 12]);
+    let result = check_with_final_reads(history, &[12, 12]);
     assert_eq!(result.anomalies[0].ops, [6, 10]);
 }
 
 #[test]
-fn with_subtractions_a_counter_may_go_down() {
+fn subtractions_allow_decreasing_reads() {
     let mut history = three_adds();
     history.ok("n0", "read", (), 12);
     history.ok("n0", "add", -2, -2);
     history.ok("n0", "read", (), 10);
-    assert_eq!(ending(history, &[10, 10]).verdict, Verdict::Valid);
+    assert_eq!(
+        check_with_final_reads(history, &[10, 10]).verdict,
+        Verdict::Valid
+    );
 }
 
 #[test]
-fn without_final_reads_nothing_is_decided() {
-    assert_eq!(judge(three_adds()).verdict, Verdict::Unknown);
+fn verdict_is_unknown_without_final_reads() {
+    assert_eq!(check(three_adds()).verdict, Verdict::Unknown);
 }
 
 #[test]
-fn what_is_no_integer_makes_sums_unknown() {
+fn non_integer_values_make_verdict_unknown() {
     let mut history = three_adds();
     history.ok("n0", "add", "many", "many");
-    assert_eq!(ending(history, &[12, 12]).verdict, Verdict::Unknown);
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Unknown
+    );
     let mut history = three_adds();
     history.ok("n0", "read", (), "many");
-    assert_eq!(ending(history, &[12, 12]).verdict, Verdict::Unknown);
+    assert_eq!(
+        check_with_final_reads(history, &[12, 12]).verdict,
+        Verdict::Unknown
+    );
     let mut history = three_adds();
     history.ok("n0", "read", (), "many");
-    assert_eq!(ending(history, &[11, 12]).verdict, Verdict::Invalid);
+    assert_eq!(
+        check_with_final_reads(history, &[11, 12]).verdict,
+        Verdict::Invalid
+    );
 }
 
 #[test]
-fn too_many_sums_are_unknown_but_have_bounds() {
+fn approximate_sums_still_enforce_bounds() {
     let unknown = || {
         let mut history = TestHistory::new();
         (0..30).for_each(|n| history.info("n0", "add", 2 * 3_i64.pow(n)));
         history
     };
-    assert_eq!(ending(unknown(), &[12, 12]).verdict, Verdict::Unknown);
     assert_eq!(
-        ending(unknown(), &[3_i64.pow(30)]).verdict,
+        check_with_final_reads(unknown(), &[12, 12]).verdict,
+        Verdict::Unknown
+    );
+    assert_eq!(
+        check_with_final_reads(unknown(), &[3_i64.pow(30)]).verdict,
         Verdict::Invalid
     );
-    assert_eq!(ending(unknown(), &[12, 13]).verdict, Verdict::Invalid);
+    assert_eq!(
+        check_with_final_reads(unknown(), &[12, 13]).verdict,
+        Verdict::Invalid
+    );
 }
 
 #[test]
-fn no_add_is_named_because_it_has_the_size_of_the_difference() {
+fn add_equal_to_discrepancy_is_not_blamed() {
     for value in [3, 21] {
         let mut history = TestHistory::new();
         history.ok("n1", "add", 3, 3);
         history.ok("n2", "add", 9, 9);
-        assert_eq!(ending(history, &[value]).anomalies[0].ops, [4]);
+        assert_eq!(
+            check_with_final_reads(history, &[value]).anomalies[0].ops,
+            [4]
+        );
     }
 }
 
 #[test]
-fn how_much_may_have_happened_is_told() {
-    let told = |deltas: &[i64], value| {
+fn summary_reports_range_of_possible_totals() {
+    let summary = |deltas: &[i64], value| {
         let mut history = three_adds();
         deltas
             .iter()
             .for_each(|delta| history.info("n0", "add", *delta));
-        ending(history, &[value]).anomalies[0].summary.clone()
+        check_with_final_reads(history, &[value]).anomalies[0]
+            .summary
+            .clone()
     };
     assert_eq!(
-        told(&[6], 19),
+        summary(&[6], 19),
         "Unexpected total: n0's final read (op 9) returned 19, expected 12 to 18 (12 from \
          acknowledged adds, plus 0 to 6 from indeterminate adds)."
     );
     assert_eq!(
-        told(&[6, -2], 9),
+        summary(&[6, -2], 9),
         "Lost updates: n0's final read (op 11) returned 9, expected 10 to 18 (12 from \
          acknowledged adds, plus -2 to 6 from indeterminate adds)."
     );
     assert_eq!(
-        told(&[6], 15),
+        summary(&[6], 15),
         "Unexpected total: n0's final read (op 9) returned 15, expected 12 to 18 (12 from \
          acknowledged adds, plus 0 to 6 from indeterminate adds). No subset of the indeterminate \
          adds gives that total."
@@ -245,19 +278,19 @@ fn how_much_may_have_happened_is_told() {
 }
 
 #[test]
-fn a_read_proves_what_had_happened_and_it_counts_later() {
-    // One add timed out, two were acknowledged; the read shows that the first one happened.
-    let shown = |last: i64| {
+fn observed_indeterminate_add_must_persist() {
+    // One add times out and two are acknowledged. The read proves that the first one took effect.
+    let check_with_final = |last: i64| {
         let mut history = TestHistory::new();
         history.info("n0", "add", 1);
         history.ok("n0", "add", 1, 1);
         history.ok("n0", "read", (), 2);
         history.ok("n0", "add", 1, 1);
-        ending(history, &[last])
+        check_with_final_reads(history, &[last])
     };
-    assert_eq!(shown(3).verdict, Verdict::Valid);
-    let result = shown(2);
-    assert_eq!(kinds(&result), ["lost-add", "lost-add"]);
+    assert_eq!(check_with_final(3).verdict, Verdict::Valid);
+    let result = check_with_final(2);
+    assert_eq!(anomaly_kinds(&result), ["lost-add", "lost-add"]);
     assert_eq!(
         result.summary,
         "Lost updates: n0's final read (op 9) returned 2, expected at least 3. Acknowledged adds \
@@ -272,29 +305,29 @@ fn a_read_proves_what_had_happened_and_it_counts_later() {
 }
 
 #[test]
-fn what_was_shown_at_one_node_is_there_on_all_in_the_end() {
-    let ended = |last: i64| {
+fn observed_add_must_reach_all_nodes() {
+    let verdict_for = |last: i64| {
         let mut history = TestHistory::new();
         history.info("n0", "add", 3);
         history.ok("n0", "read", (), 3);
         history.info("n0", "add", 2);
         history.ok("n1", "add", 5, 5);
-        ending(history, &[last, last]).verdict
+        check_with_final_reads(history, &[last, last]).verdict
     };
     let valid: Vec<i64> = (0..12)
-        .filter(|last| ended(*last) == Verdict::Valid)
+        .filter(|last| verdict_for(*last) == Verdict::Valid)
         .collect();
     assert_eq!(valid, [8, 10]);
 }
 
 #[test]
-fn what_failed_is_not_shown() {
+fn failed_add_must_not_be_visible() {
     let mut history = TestHistory::new();
     let add = history.invoke("n0", "add", 4);
     history.ok("n1", "read", (), 4);
     history.complete_fail(add);
-    let result = ending(history, &[0, 0]);
-    assert_eq!(kinds(&result), ["phantom-add", "counter-regress"]);
+    let result = check_with_final_reads(history, &[0, 0]);
+    assert_eq!(anomaly_kinds(&result), ["phantom-add", "counter-regress"]);
     assert_eq!(
         result.anomalies[0].summary,
         "Unexpected total: op 2 read 4 on n1, which is 4 more than the highest total possible at \
@@ -302,28 +335,30 @@ fn what_failed_is_not_shown() {
     );
 }
 
-/// One move of a random history: which operation begins or ends, and how.
+/// One step in the generation of a random history.
 #[derive(Debug, Clone)]
-pub(super) enum Move {
+pub(super) enum Action {
     Add { node: u8, delta: i64, end: u8 },
     Read { node: u8, value: i64 },
-    SlowRead { node: u8 },
-    EndSlow { value: i64 },
+    InvokeRead { node: u8 },
+    CompleteRead { value: i64 },
 }
 
-pub(super) fn moves() -> impl Strategy<Value = Move> {
+/// Returns a strategy that generates one action.
+pub(super) fn arb_action() -> impl Strategy<Value = Action> {
     prop_oneof![
         4 => (0..2u8, 0..4i64, 0..6u8)
-            .prop_map(|(node, delta, end)| Move::Add { node, delta, end }),
-        2 => (0..2u8, 0..5i64).prop_map(|(node, value)| Move::Read { node, value }),
-        1 => (0..2u8).prop_map(|node| Move::SlowRead { node }),
-        1 => (0..8i64).prop_map(|value| Move::EndSlow { value }),
+            .prop_map(|(node, delta, end)| Action::Add { node, delta, end }),
+        2 => (0..2u8, 0..5i64).prop_map(|(node, value)| Action::Read { node, value }),
+        1 => (0..2u8).prop_map(|node| Action::InvokeRead { node }),
+        1 => (0..8i64).prop_map(|value| Action::CompleteRead { value }),
     ]
 }
 
-pub(super) fn acknowledged(moves: &[Move]) -> i64 {
-    let deltas = moves.iter().map(|step| match step {
-        Move::Add {
+/// Returns the sum of the acknowledged adds.
+pub(super) fn acknowledged_sum(actions: &[Action]) -> i64 {
+    let deltas = actions.iter().map(|step| match step {
+        Action::Add {
             delta, end: 3.., ..
         } => *delta,
         _ => 0,
@@ -331,12 +366,14 @@ pub(super) fn acknowledged(moves: &[Move]) -> i64 {
     deltas.sum()
 }
 
-pub(super) fn play(moves: &[Move], ends: [i64; 2]) -> TestHistory {
+/// Builds a history from `actions`, followed by final reads that return `final_values` on n0 and
+/// n1.
+pub(super) fn build_history(actions: &[Action], final_values: [i64; 2]) -> TestHistory {
     let mut history = TestHistory::new();
-    let mut slow = Vec::new();
-    for step in moves {
+    let mut pending_reads = Vec::new();
+    for step in actions {
         match step {
-            Move::Add { node, delta, end } => {
+            Action::Add { node, delta, end } => {
                 let node = format!("n{node}");
                 match end {
                     0 => history.fail(&node, "add", *delta),
@@ -344,27 +381,30 @@ pub(super) fn play(moves: &[Move], ends: [i64; 2]) -> TestHistory {
                     _ => history.ok(&node, "add", *delta, *delta),
                 }
             }
-            Move::Read { node, value } => history.ok(&format!("n{node}"), "read", (), *value),
-            Move::SlowRead { node } => slow.push(history.invoke(&format!("n{node}"), "read", ())),
-            Move::EndSlow { value } => {
-                if let Some(read) = slow.pop() {
+            Action::Read { node, value } => history.ok(&format!("n{node}"), "read", (), *value),
+            Action::InvokeRead { node } => {
+                pending_reads.push(history.invoke(&format!("n{node}"), "read", ()))
+            }
+            Action::CompleteRead { value } => {
+                if let Some(read) = pending_reads.pop() {
                     history.complete_ok(read, *value);
                 }
             }
         }
     }
-    history.finally();
-    for (n, value) in ends.into_iter().enumerate() {
+    history.start_final_phase();
+    for (n, value) in final_values.into_iter().enumerate() {
         history.ok(&format!("n{n}"), "read", (), value);
     }
     history
 }
 
-/// The demands, word by word, over all pairs and subsets.
+/// Checks the requirements directly, by enumerating all pairs of reads and all subsets of
+/// indeterminate adds.
 fn is_valid_by_brute_force(history: TestHistory) -> bool {
     let mut ops: Vec<Operation> = Vec::new();
-    for step in history.into_steps() {
-        if let Step::Complete(op) = step {
+    for step in history.into_events() {
+        if let TestEvent::Complete(op) = step {
             ops.push(op);
         }
     }
@@ -385,12 +425,12 @@ fn is_valid_by_brute_force(history: TestHistory) -> bool {
                 && add.completion.index < read.invocation.index
         });
         let high = total(&|add| {
-            let refused = add.is_fail() && add.completion.index < read.completion.index;
-            add.invocation.index < read.completion.index && !refused
+            let has_failed = add.is_fail() && add.completion.index < read.completion.index;
+            add.invocation.index < read.completion.index && !has_failed
         });
         (low..=high).contains(&amount(&read.completion.value))
     });
-    let stays = reads.iter().all(|a| {
+    let is_monotonic = reads.iter().all(|a| {
         reads.iter().all(|b| {
             let since = total(&|add| {
                 add.is_ok()
@@ -417,48 +457,49 @@ fn is_valid_by_brute_force(history: TestHistory) -> bool {
                 .position(|index| *index == add.invocation.index);
             add.is_ok() || place.is_some_and(|place| subset >> place & 1 == 1)
         };
-        let was_there = reads.iter().all(|read| {
-            let begun = |add: &Operation| add.invocation.index < read.completion.index;
-            amount(&read.completion.value) <= total(&|add| happened(add) && begun(add))
+        let reads_are_possible = reads.iter().all(|read| {
+            let is_invoked = |add: &Operation| add.invocation.index < read.completion.index;
+            amount(&read.completion.value) <= total(&|add| happened(add) && is_invoked(add))
         });
-        was_there && total(&happened) == finals[0]
+        reads_are_possible && total(&happened) == finals[0]
     });
-    within_bounds && stays && possible && finals[0] == finals[1]
+    within_bounds && is_monotonic && possible && finals[0] == finals[1]
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn the_check_agrees_with_brute_force(
-        moves in prop::collection::vec(moves(), 0..9),
+    fn matches_brute_force(
+        actions in prop::collection::vec(arb_action(), 0..9),
         end in -1..4i64,
         other in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
     ) {
-        let end = acknowledged(&moves) + end;
+        let end = acknowledged_sum(&actions) + end;
         let ends = [end, end + other];
-        let expected = is_valid_by_brute_force(play(&moves, ends));
-        let result = judge(play(&moves, ends));
+        let expected = is_valid_by_brute_force(build_history(&actions, ends));
+        let result = check(build_history(&actions, ends));
         prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
-        let is_tested = acknowledged(&moves) > 0;
+        let is_tested = acknowledged_sum(&actions) > 0;
         prop_assert!(!is_tested || result.verdict != Verdict::Unknown, "{:?}", result);
     }
 
-    /// The definition knows more: which sums a choice of adds can have in between.
+    /// The oracle is stricter, because it also checks that each intermediate read is a possible
+    /// subset sum.
     #[test]
-    fn what_the_rule_refutes_is_refuted_by_the_definition_for_all_objects(
-        moves in prop::collection::vec(moves(), 0..9),
+    fn violations_are_confirmed_by_generic_oracle(
+        actions in prop::collection::vec(arb_action(), 0..9),
         end in -1..4i64,
         other in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
     ) {
-        let end = acknowledged(&moves) + end;
+        let end = acknowledged_sum(&actions) + end;
         let ends = [end, end + other];
-        let result = judge(play(&moves, ends));
-        let history = play(&moves, ends).into_history();
+        let result = check(build_history(&actions, ends));
+        let history = build_history(&actions, ends).into_history();
         let counters = crate::judge::Counters::default();
-        let judged = views::judge_own(&counters, OwnUpdates::AtOnce, &history, &Budget::AMPLE);
-        let judged = judged.expect("operations of a counter");
-        let is_refuted = !judged.violations.is_empty();
+        let report = views::check_node_views(&counters, LocalVisibility::Immediate, &history, &Budget::DEFAULT);
+        let report = report.expect("operations of a counter");
+        let is_refuted = !report.violations.is_empty();
         prop_assert!(is_refuted || result.verdict != Verdict::Invalid, "{:?}", result);
     }
 }

@@ -1,142 +1,158 @@
-//! Final reads: what they lack, and how they differ.
+//! End-of-history checks for grow-only sets: lost elements, visible failed adds and divergence.
 
-use super::{Element, FinalRead, GrowSet, violation};
+use super::{ElementState, FinalRead, GrowSetChecker, new_violation};
 use crate::judge::outcome::Violation;
-use crate::run::Findings;
-use crate::words::{listed, natural_order};
+use crate::run::AnomalyCollector;
+use crate::words::{format_list, natural_cmp};
 
-/// Maximum number of elements listed in a sentence.
-const LISTED_MAX: usize = 5;
+/// Maximum number of elements listed in a message.
+const MAX_LISTED_ELEMENTS: usize = 5;
 
 impl FinalRead {
-    /// Elements that turned up later are not in it.
-    fn has(&self, element: usize) -> bool {
+    /// Returns whether the read contained the element with this index. Elements first seen after
+    /// the read are absent.
+    fn has_element(&self, element: usize) -> bool {
         self.contains.get(element).copied().unwrap_or_default()
     }
 }
 
-impl GrowSet<'_> {
-    /// The last final reads in the order of their nodes.
+impl GrowSetChecker<'_> {
+    /// Returns the last final read of each node, sorted by node name.
     pub(super) fn final_reads(&self) -> Vec<&FinalRead> {
-        let reads = self.nodes.iter().filter_map(|node| node.last.as_ref());
+        let reads = self
+            .nodes
+            .iter()
+            .filter_map(|node| node.final_read.as_ref());
         let mut reads: Vec<&FinalRead> = reads.collect();
-        reads.sort_by(|a, b| natural_order(self.name(a.op), self.name(b.op)));
+        reads.sort_by(|a, b| natural_cmp(self.node_name(a.op), self.node_name(b.op)));
         reads
     }
 
-    /// Acknowledged elements that some node lacks in the end, without those that it had shown:
-    /// these have vanished.
-    pub(super) fn lost(&self) -> Findings<Violation> {
+    /// Finds acknowledged elements that are missing from a node's last final read. Skips elements
+    /// already reported as vanished from every node that lacks them.
+    pub(super) fn find_lost_elements(&self) -> AnomalyCollector<Violation> {
         let reads = self.final_reads();
-        let mut findings = Findings::new();
+        let mut violations = AnomalyCollector::new();
         for (number, element) in self.elements.iter().enumerate() {
-            let Some(add) = element.add.filter(|_| element.is_acknowledged) else {
+            let Some(add) = element.first_add.filter(|_| element.is_acknowledged) else {
                 continue;
             };
             let has_vanished = |read: &&FinalRead| {
-                let node = &self.nodes[self.replicas.of_op[read.op as usize] as usize];
-                let shown = node.shown.get(number).copied().flatten();
-                shown.is_some_and(|shown| shown.has_vanished)
+                let node = &self.nodes[self.replicas.replica_by_op[read.op as usize] as usize];
+                let observation = node.observations.get(number).copied().flatten();
+                observation.is_some_and(|shown| shown.has_vanished)
             };
-            let (have, lack): (Vec<_>, Vec<_>) =
-                reads.iter().copied().partition(|read| read.has(number));
-            if !lack.iter().all(has_vanished) {
-                findings.add(|| self.lost_on(add, element, &have, &lack));
+            let (containing, missing): (Vec<_>, Vec<_>) = reads
+                .iter()
+                .copied()
+                .partition(|read| read.has_element(number));
+            if !missing.iter().all(has_vanished) {
+                violations
+                    .push_with(|| self.lost_element_violation(add, element, &containing, &missing));
             }
         }
-        findings
+        violations
     }
 
-    fn lost_on(
+    fn lost_element_violation(
         &self,
         add: u32,
-        element: &Element,
-        have: &[&FinalRead],
-        lack: &[&FinalRead],
+        element: &ElementState,
+        containing: &[&FinalRead],
+        missing: &[&FinalRead],
     ) -> Violation {
-        let node = self.name(add);
-        let holders = match have {
+        let node = self.node_name(add);
+        let holders = match containing {
             [] => " No final read contains it.".to_owned(),
-            [only] if self.name(only.op) == node => format!(" Only {node} has it."),
+            [only] if self.node_name(only.op) == node => format!(" Only {node} has it."),
             _ => String::new(),
         };
-        let names = lack.iter().map(|read| self.name(read.op).to_owned());
-        let reads = if lack.len() == 1 { "read" } else { "reads" };
-        let text = format!(
+        let names = missing
+            .iter()
+            .map(|read| self.node_name(read.op).to_owned());
+        let reads = if missing.len() == 1 { "read" } else { "reads" };
+        let summary = format!(
             "{} is missing from the final {reads} on {}, although {node} acknowledged it \
              ({}).{holders}",
-            self.show(element.value),
-            listed(&names.collect::<Vec<String>>()),
-            self.cite(add),
+            self.format_value(element.value),
+            format_list(&names.collect::<Vec<String>>()),
+            self.op_label(add),
         );
-        let reads = lack.iter().map(|read| read.op);
-        violation("lost-element", text, std::iter::once(add).chain(reads))
+        let reads = missing.iter().map(|read| read.op);
+        new_violation("lost-element", summary, std::iter::once(add).chain(reads))
     }
 
-    /// Elements that some node showed although every add of them failed.
-    pub(super) fn refused_but_shown(&self) -> Findings<Violation> {
-        let mut findings = Findings::new();
-        let refused = |element: &&Element| element.attempts == 0 && !element.is_acknowledged;
-        for element in self.elements.iter().filter(refused) {
-            // An add that began after the read had ended is not the source of the element.
-            if let (Some(add), Some(read)) = (element.add, element.present)
+    /// Finds elements that a read returned although every add of them failed.
+    pub(super) fn find_visible_failed_adds(&self) -> AnomalyCollector<Violation> {
+        let mut violations = AnomalyCollector::new();
+        let all_adds_failed =
+            |element: &&ElementState| element.attempts == 0 && !element.is_acknowledged;
+        for element in self.elements.iter().filter(all_adds_failed) {
+            // If the add started after the read completed, it cannot be the source of the element.
+            if let (Some(add), Some(read)) = (element.first_add, element.last_present)
                 && self.history.ops[add as usize].call < self.history.ops[read as usize].ret
             {
-                findings.add(|| {
-                    let text = format!(
+                violations.push_with(|| {
+                    let summary = format!(
                         "{} on {} returned {}, but {} rejected that element ({}).",
-                        self.cite(read),
-                        self.name(read),
-                        self.show(element.value),
-                        self.name(add),
-                        self.cite(add),
+                        self.op_label(read),
+                        self.node_name(read),
+                        self.format_value(element.value),
+                        self.node_name(add),
+                        self.op_label(add),
                     );
-                    violation("phantom-element", text, [add, read])
+                    new_violation("phantom-element", summary, [add, read])
                 });
             }
         }
-        findings
+        violations
     }
 
-    /// Two nodes whose last final reads are not equal, if there are any.
-    pub(super) fn diverged(&self) -> Findings<Violation> {
+    /// Finds the first pair of nodes whose last final reads differ.
+    pub(super) fn find_divergence(&self) -> AnomalyCollector<Violation> {
         let reads = self.final_reads();
-        let mut findings = Findings::new();
+        let mut violations = AnomalyCollector::new();
         let all = 0..self.elements.len();
-        let differs = |pair: &&[&FinalRead]| all.clone().any(|n| pair[0].has(n) != pair[1].has(n));
+        let differs = |pair: &&[&FinalRead]| {
+            all.clone()
+                .any(|n| pair[0].has_element(n) != pair[1].has_element(n))
+        };
         if let Some(pair) = reads.windows(2).find(differs) {
-            findings.add(|| self.differ(pair[0], pair[1]));
+            violations.push_with(|| self.divergence_violation(pair[0], pair[1]));
         }
-        findings
+        violations
     }
 
-    fn differ(&self, one: &FinalRead, other: &FinalRead) -> Violation {
+    fn divergence_violation(&self, one: &FinalRead, other: &FinalRead) -> Violation {
         let only = |one: &FinalRead, other: &FinalRead| {
             let elements = self.elements.iter().enumerate();
-            let only = elements.filter(|(number, _)| one.has(*number) && !other.has(*number));
-            let only: Vec<String> = only.map(|(_, element)| self.show(element.value)).collect();
-            let node = self.name(one.op);
-            (!only.is_empty()).then(|| format!("only {node} has {}", first_few(only)))
+            let only = elements
+                .filter(|(number, _)| one.has_element(*number) && !other.has_element(*number));
+            let only: Vec<String> = only
+                .map(|(_, element)| self.format_value(element.value))
+                .collect();
+            let node = self.node_name(one.op);
+            (!only.is_empty()).then(|| format!("only {node} has {}", format_truncated_list(only)))
         };
         let differences = [only(one, other), only(other, one)];
         let differences: Vec<String> = differences.into_iter().flatten().collect();
-        let text = format!(
+        let summary = format!(
             "in the final reads on {} ({}) and {} ({}), {}.",
-            self.name(one.op),
-            self.cite(one.op),
-            self.name(other.op),
-            self.cite(other.op),
+            self.node_name(one.op),
+            self.op_label(one.op),
+            self.node_name(other.op),
+            self.op_label(other.op),
             differences.join(", and ")
         );
-        violation("diverged", text, [one.op, other.op])
+        new_violation("diverged", summary, [one.op, other.op])
     }
 }
 
-fn first_few(mut elements: Vec<String>) -> String {
-    if elements.len() > LISTED_MAX {
-        let more = elements.len() - LISTED_MAX;
-        elements.truncate(LISTED_MAX);
+fn format_truncated_list(mut elements: Vec<String>) -> String {
+    if elements.len() > MAX_LISTED_ELEMENTS {
+        let more = elements.len() - MAX_LISTED_ELEMENTS;
+        elements.truncate(MAX_LISTED_ELEMENTS);
         elements.push(format!("{more} more"));
     }
-    listed(&elements)
+    format_list(&elements)
 }

@@ -1,30 +1,33 @@
-//! How long elements take until every read shows them.
+//! Stable latency: the time until an element appears in every subsequent read.
 
 use serde_json::{Value, json};
 
-use super::{Element, GrowSet};
+use super::{ElementState, GrowSetChecker};
 
-impl GrowSet<'_> {
-    /// Quantiles over all stable elements, in milliseconds; `None` when there are none.
+impl GrowSetChecker<'_> {
+    /// Returns the p50, p95, p99 and maximum latency of stable elements in milliseconds, or `None`
+    /// if no element is stable.
     ///
-    /// An element is stable when the read invoked last of those that saw its add contains it. Its
-    /// latency goes from the moment when it was known to the invocation of the last read that lacks
-    /// it.
+    /// An element is stable if the last-invoked read contains it, among the reads that completed
+    /// after its add started. Its latency runs from the time when it became known to the invocation
+    /// of the last read that lacks it.
     pub(super) fn stable_latency_ms(&self) -> Option<Value> {
         let latencies = self.elements.iter().filter_map(|e| self.latency_ns(e));
         let mut latencies: Vec<u64> = latencies.collect();
         latencies.sort_unstable();
         let last = latencies.len().checked_sub(1)?;
-        let at = |quantile: f64| {
+        let quantile_ms = |quantile: f64| {
             let position = (latencies.len() as f64 * quantile) as usize;
             latencies[position.min(last)] as f64 / 1e6
         };
-        Some(json!({"p50": at(0.5), "p95": at(0.95), "p99": at(0.99), "max": at(1.0)}))
+        Some(
+            json!({"p50": quantile_ms(0.5), "p95": quantile_ms(0.95), "p99": quantile_ms(0.99), "max": quantile_ms(1.0)}),
+        )
     }
 
-    fn latency_ns(&self, element: &Element) -> Option<u64> {
-        let (_, known_ns, present) = (element.add?, element.known_ns?, element.present?);
-        match element.absent {
+    fn latency_ns(&self, element: &ElementState) -> Option<u64> {
+        let (_, known_ns, present) = (element.first_add?, element.known_ns?, element.last_present?);
+        match element.last_absent {
             None => Some(0),
             Some(absent) if present > absent => {
                 let call_ns = self.history.ops[absent as usize].call_ns;

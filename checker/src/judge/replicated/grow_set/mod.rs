@@ -1,94 +1,101 @@
-//! A set that elements are added to and never removed from, read at several nodes.
+//! Eventual consistency of a replicated grow-only set (G-Set).
 //!
-//! - The last final read of every node contains every acknowledged element (`lost-element`), and
-//!   all of them contain the same (`diverged`).
-//! - What a node has shown it goes on showing: a read lacks nothing that an earlier read of the
-//!   same node contained (`lost-element`).
-//! - A read contains nothing that was not added before, or whose add failed (`phantom-element`),
-//!   and nothing twice (`duplicate-element`).
+//! - The last final read of every node must contain every acknowledged element (`lost-element`),
+//!   and these reads must be equal (`diverged`).
+//! - A read must contain every element that an earlier read on the same node returned
+//!   (`lost-element`).
+//! - A read must not contain an element that had not been added or whose add failed
+//!   (`phantom-element`). It must not contain an element twice (`duplicate-element`).
 //!
-//! A read need not contain what other nodes had acknowledged before. How long that takes is a
-//! figure, `stable_latency_ms`: from the moment an element is known (acknowledged, or read for the
-//! first time) until the last read that lacks it.
+//! A read may miss elements that other nodes have acknowledged. The `stable_latency_ms` statistic
+//! measures this delay, from the time when an element is known (acknowledged or first read) to the
+//! last read that misses it.
 //!
-//! Takes `O(rn)` for r reads and n elements.
+//! Runs in `O(rn)` for `r` reads and `n` elements.
 
 mod ends;
 mod latency;
 
 use rustc_hash::FxHashMap;
 
-use super::{function, unsupported, violation};
+use super::{canonical_function, new_violation, unsupported_op};
 use crate::EventKind;
-use crate::judge::outcome::{Judgement, UnsupportedOp, Violation};
-use crate::recorded::{History, Recorded, Replicas, Val};
-use crate::run::{Findings, not_tested};
-use crate::words::counted;
+use crate::judge::outcome::{Report, UnsupportedOp, Violation};
+use crate::recorded::{History, Op, Replicas, Val};
+use crate::run::{AnomalyCollector, not_tested_summary};
+use crate::words::pluralize;
 
-/// Maximum number of elements without an add that are distinguished.
+/// Maximum number of distinct never-added elements to track, which bounds memory use.
 const MAX_PHANTOMS: usize = 10_000;
 
-/// Judges a history of `add` (or `broadcast`) and `read`, which returns a list.
-pub(in crate::judge) fn judge(history: &History) -> Result<Judgement, UnsupportedOp> {
-    Ok(GrowSet::of(history)?.judgement())
+/// Checks a history of `add` (or `broadcast`) and `read` for eventual consistency. Reads return
+/// lists.
+///
+/// # Errors
+///
+/// Fails if the history contains any other function.
+pub(in crate::judge) fn check(history: &History) -> Result<Report, UnsupportedOp> {
+    Ok(GrowSetChecker::from_history(history)?.into_report())
 }
 
-/// Whether all nodes that were read in the end show the same, with all that was acknowledged.
+/// Returns whether there is at least one final read, all nodes' last final reads are equal, and
+/// they lost no acknowledged element.
 pub(in crate::judge) fn has_converged(history: &History) -> bool {
-    GrowSet::of(history).is_ok_and(|set| {
-        let is_read = !set.final_reads().is_empty();
-        is_read && set.lost().is_empty() && set.diverged().is_empty()
+    GrowSetChecker::from_history(history).is_ok_and(|set| {
+        let has_final_read = !set.final_reads().is_empty();
+        has_final_read && set.find_lost_elements().is_empty() && set.find_divergence().is_empty()
     })
 }
 
-/// What is known of the set after all events.
-struct GrowSet<'a> {
+/// The state accumulated by processing the events of a grow-only set history in order.
+struct GrowSetChecker<'a> {
     history: &'a History,
     replicas: Replicas,
-    elements: Vec<Element>,
-    numbers: FxHashMap<Val, usize>,
+    elements: Vec<ElementState>,
+    index_by_value: FxHashMap<Val, usize>,
     phantom_count: usize,
-    /// By replica.
-    nodes: Vec<Node>,
+    /// Indexed by replica.
+    nodes: Vec<ReplicaState>,
     reads: u64,
-    not_lists: u64,
-    phantoms: Findings<Violation>,
-    duplicates: Findings<Violation>,
-    vanished: Findings<Violation>,
+    non_list_reads: u64,
+    phantoms: AnomalyCollector<Violation>,
+    duplicates: AnomalyCollector<Violation>,
+    vanished: AnomalyCollector<Violation>,
 }
 
 /// An element that was added or read.
 #[derive(Debug, Default)]
-struct Element {
+struct ElementState {
     value: Val,
-    /// The operation that added it first.
-    add: Option<u32>,
+    /// The first operation that added the element.
+    first_add: Option<u32>,
     is_acknowledged: bool,
     /// Number of adds that did not fail.
     attempts: u32,
-    /// When it was first certain that it is there: acknowledged, or in a read.
+    /// The time at which the element was first acknowledged or read.
     known_ns: Option<u64>,
-    /// The reads that were invoked last of those that contain it and of those that lack it.
-    present: Option<u32>,
-    absent: Option<u32>,
-    /// The number of the read that contained it last.
-    last_read: u64,
+    /// The last-invoked read that contains the element.
+    last_present: Option<u32>,
+    /// The last-invoked read that lacks the element.
+    last_absent: Option<u32>,
+    /// The sequence number, in completion order, of the latest read that contained the element.
+    last_read_seq: u64,
 }
 
-/// A node's copy of the set.
+/// The reads observed on one replica.
 #[derive(Debug, Default)]
-struct Node {
-    /// By element.
-    shown: Vec<Option<Shown>>,
-    last: Option<FinalRead>,
+struct ReplicaState {
+    /// Indexed by element.
+    observations: Vec<Option<Observation>>,
+    final_read: Option<FinalRead>,
 }
 
-/// The first read in which a node showed an element.
+/// The first read on a node that returned an element.
 #[derive(Debug, Clone, Copy)]
-struct Shown {
+struct Observation {
     read: u32,
     ret: u32,
-    /// Whether a later read of the node lacked it.
+    /// Whether a later read on the same node lacked the element.
     has_vanished: bool,
 }
 
@@ -96,64 +103,69 @@ struct Shown {
 #[derive(Debug)]
 struct FinalRead {
     op: u32,
-    /// By element.
+    /// Indexed by element.
     contains: Vec<bool>,
 }
 
-impl<'a> GrowSet<'a> {
-    fn of(history: &'a History) -> Result<Self, UnsupportedOp> {
-        let replicas = Replicas::of(history, |op| function(history, op) == "read");
+impl<'a> GrowSetChecker<'a> {
+    fn from_history(history: &'a History) -> Result<Self, UnsupportedOp> {
+        let replicas =
+            Replicas::from_history(history, |op| canonical_function(history, op) == "read");
         let mut set = Self {
             history,
             elements: Vec::new(),
-            numbers: FxHashMap::default(),
+            index_by_value: FxHashMap::default(),
             phantom_count: 0,
-            nodes: replicas.names.iter().map(|_| Node::default()).collect(),
+            nodes: replicas
+                .names
+                .iter()
+                .map(|_| ReplicaState::default())
+                .collect(),
             replicas,
             reads: 0,
-            not_lists: 0,
-            phantoms: Findings::new(),
-            duplicates: Findings::new(),
-            vanished: Findings::new(),
+            non_list_reads: 0,
+            phantoms: AnomalyCollector::new(),
+            duplicates: AnomalyCollector::new(),
+            vanished: AnomalyCollector::new(),
         };
-        for (number, completes) in history.events() {
+        for (number, is_completion) in history.events() {
             let op = &history.ops[number as usize];
-            match (function(history, op), completes) {
-                ("add", false) => set.add_invoked(number, op),
-                ("add", true) => set.add_completed(op),
+            match (canonical_function(history, op), is_completion) {
+                ("add", false) => set.on_add_invoke(number, op),
+                ("add", true) => set.on_add_complete(op),
                 ("read", false) => {}
-                ("read", true) => set.read_completed(number, op),
+                ("read", true) => set.on_read_complete(number, op),
                 _ => {
-                    let known = "unknown grow-only set function (expected add or read)";
-                    return Err(unsupported(op, known));
+                    let message = "unknown grow-only set function (expected add or read)";
+                    return Err(unsupported_op(op, message));
                 }
             }
         }
         Ok(set)
     }
 
-    fn element(&mut self, value: Val) -> usize {
-        let fresh = self.elements.len();
-        let number = *self.numbers.entry(value).or_insert(fresh);
-        if number == fresh {
-            self.elements.push(Element {
+    fn intern_element(&mut self, value: Val) -> usize {
+        let next_index = self.elements.len();
+        let number = *self.index_by_value.entry(value).or_insert(next_index);
+        if number == next_index {
+            self.elements.push(ElementState {
                 value,
-                ..Element::default()
+                ..ElementState::default()
             });
         }
         number
     }
 
-    fn add_invoked(&mut self, number: u32, op: &Recorded) {
-        let at = self.element(op.argument);
-        self.elements[at].attempts += 1;
-        self.elements[at].add.get_or_insert(number);
+    fn on_add_invoke(&mut self, number: u32, op: &Op) {
+        let index = self.intern_element(op.argument);
+        self.elements[index].attempts += 1;
+        self.elements[index].first_add.get_or_insert(number);
     }
 
-    fn add_completed(&mut self, op: &Recorded) {
-        let at = self.element(op.argument);
-        let element = &mut self.elements[at];
-        if op.end == EventKind::Fail {
+    fn on_add_complete(&mut self, op: &Op) {
+        let index = self.intern_element(op.argument);
+        let element = &mut self.elements[index];
+        if op.outcome == EventKind::Fail {
             element.attempts -= 1;
         } else {
             element.is_acknowledged = true;
@@ -161,127 +173,139 @@ impl<'a> GrowSet<'a> {
         }
     }
 
-    fn read_completed(&mut self, number: u32, op: &Recorded) {
-        if op.end != EventKind::Ok {
+    fn on_read_complete(&mut self, number: u32, op: &Op) {
+        if op.outcome != EventKind::Ok {
             return;
         }
-        let Some(items) = self.history.values.items(op.answer) else {
-            self.not_lists += 1;
+        let Some(items) = self.history.values.list_items(op.response) else {
+            self.non_list_reads += 1;
             return;
         };
         self.reads += 1;
-        self.mark(number, items);
-        self.compare_with_earlier(number, op);
+        self.mark_elements(number, items);
+        self.check_monotonicity(number, op);
         if self.replicas.is_final[number as usize] {
-            self.keep_final(number);
+            self.record_final_read(number);
         }
     }
 
-    /// Marks the elements that a read contains, and finds phantoms and duplicates.
-    fn mark(&mut self, read: u32, items: &[Val]) {
+    /// Marks the elements that a read contains, and reports phantoms and duplicates.
+    fn mark_elements(&mut self, read: u32, items: &[Val]) {
         for item in items {
-            if !self.numbers.contains_key(item) {
-                let found = self.phantom(read, *item);
-                self.phantoms.add(|| found);
+            if !self.index_by_value.contains_key(item) {
+                let found = self.phantom_violation(read, *item);
+                self.phantoms.push_with(|| found);
                 if self.phantom_count >= MAX_PHANTOMS {
                     continue;
                 }
                 self.phantom_count += 1;
             }
-            let at = self.element(*item);
-            if std::mem::replace(&mut self.elements[at].last_read, self.reads) == self.reads {
-                let found = self.duplicate(read, *item);
-                self.duplicates.add(|| found);
+            let index = self.intern_element(*item);
+            if std::mem::replace(&mut self.elements[index].last_read_seq, self.reads) == self.reads
+            {
+                let found = self.duplicate_violation(read, *item);
+                self.duplicates.push_with(|| found);
             }
         }
     }
 
-    /// Notes of every element whether the read contains it, and finds vanished ones.
-    fn compare_with_earlier(&mut self, read: u32, op: &Recorded) {
-        let node = &mut self.nodes[self.replicas.of_op[read as usize] as usize];
-        node.shown.resize(self.elements.len(), None);
+    /// Records whether the read contains each element, and reports missing elements that the node
+    /// had returned before.
+    fn check_monotonicity(&mut self, read: u32, op: &Op) {
+        let node = &mut self.nodes[self.replicas.replica_by_op[read as usize] as usize];
+        node.observations.resize(self.elements.len(), None);
         let mut vanished = Vec::new();
-        for (element, shown) in self.elements.iter_mut().zip(&mut node.shown) {
-            if element.last_read == self.reads {
+        for (element, observation) in self.elements.iter_mut().zip(&mut node.observations) {
+            if element.last_read_seq == self.reads {
                 element.known_ns.get_or_insert(op.ret_ns);
-                element.present = element.present.max(Some(read));
-                shown.get_or_insert(Shown {
+                element.last_present = element.last_present.max(Some(read));
+                observation.get_or_insert(Observation {
                     read,
                     ret: op.ret,
                     has_vanished: false,
                 });
                 continue;
             }
-            element.absent = element.absent.max(Some(read));
-            if let Some(shown) = shown
-                && shown.ret < op.call
-                && !std::mem::replace(&mut shown.has_vanished, true)
+            element.last_absent = element.last_absent.max(Some(read));
+            if let Some(observation) = observation
+                && observation.ret < op.call
+                && !std::mem::replace(&mut observation.has_vanished, true)
             {
-                vanished.push((element.value, shown.read));
+                vanished.push((element.value, observation.read));
             }
         }
         for (value, first) in vanished {
-            let found = self.vanished_from(read, value, first);
-            self.vanished.add(|| found);
+            let found = self.vanished_violation(read, value, first);
+            self.vanished.push_with(|| found);
         }
     }
 
-    fn keep_final(&mut self, op: u32) {
-        let last = &mut self.nodes[self.replicas.of_op[op as usize] as usize].last;
+    fn record_final_read(&mut self, op: u32) {
+        let last = &mut self.nodes[self.replicas.replica_by_op[op as usize] as usize].final_read;
         if last.as_ref().is_none_or(|last| last.op < op) {
             let contains = self.elements.iter();
-            let contains = contains.map(|element| element.last_read == self.reads);
+            let contains = contains.map(|element| element.last_read_seq == self.reads);
             let contains = contains.collect();
             *last = Some(FinalRead { op, contains });
         }
     }
 
-    fn name(&self, op: u32) -> &str {
-        &self.replicas.names[self.replicas.of_op[op as usize] as usize]
+    fn node_name(&self, op: u32) -> &str {
+        &self.replicas.names[self.replicas.replica_by_op[op as usize] as usize]
     }
 
-    fn cite(&self, op: u32) -> String {
-        self.history.cite(op)
+    fn op_label(&self, op: u32) -> String {
+        self.history.op_label(op)
     }
 
-    fn show(&self, value: Val) -> String {
-        self.history.values.show(value)
+    fn format_value(&self, value: Val) -> String {
+        self.history.values.display(value)
     }
 
-    fn phantom(&self, read: u32, value: Val) -> Violation {
-        let (node, value, cited) = (self.name(read), self.show(value), self.cite(read));
-        let text = format!("{cited} on {node} returned {value}, which had not been added.");
-        violation("phantom-element", text, [read])
+    fn phantom_violation(&self, read: u32, value: Val) -> Violation {
+        let (node, value, label) = (
+            self.node_name(read),
+            self.format_value(value),
+            self.op_label(read),
+        );
+        let summary = format!("{label} on {node} returned {value}, which had not been added.");
+        new_violation("phantom-element", summary, [read])
     }
 
-    fn duplicate(&self, read: u32, value: Val) -> Violation {
-        let (node, value, cited) = (self.name(read), self.show(value), self.cite(read));
-        let text = format!("{cited} on {node} returned {value} twice.");
-        violation("duplicate-element", text, [read])
+    fn duplicate_violation(&self, read: u32, value: Val) -> Violation {
+        let (node, value, label) = (
+            self.node_name(read),
+            self.format_value(value),
+            self.op_label(read),
+        );
+        let summary = format!("{label} on {node} returned {value} twice.");
+        new_violation("duplicate-element", summary, [read])
     }
 
-    fn vanished_from(&self, read: u32, value: Val, first: u32) -> Violation {
-        let (node, value) = (self.name(read), self.show(value));
-        let (before, cited) = (self.cite(first), self.cite(read));
-        let text = format!(
-            "{cited} on {node} did not return {value}, although {before} had returned it on the \
+    fn vanished_violation(&self, read: u32, value: Val, first: u32) -> Violation {
+        let (node, value) = (self.node_name(read), self.format_value(value));
+        let (before, label) = (self.op_label(first), self.op_label(read));
+        let summary = format!(
+            "{label} on {node} did not return {value}, although {before} had returned it on the \
              same node."
         );
-        violation("lost-element", text, [first, read])
+        new_violation("lost-element", summary, [first, read])
     }
 
-    fn judgement(mut self) -> Judgement {
-        let findings = self
-            .lost()
-            .then(std::mem::take(&mut self.vanished))
-            .then(std::mem::take(&mut self.phantoms))
-            .then(self.refused_but_shown())
-            .then(std::mem::take(&mut self.duplicates))
-            .then(self.diverged());
-        let count = |is_it: fn(&Element) -> bool| self.elements.iter().filter(|e| is_it(e)).count();
+    fn into_report(mut self) -> Report {
+        let violations = self
+            .find_lost_elements()
+            .chain(std::mem::take(&mut self.vanished))
+            .chain(std::mem::take(&mut self.phantoms))
+            .chain(self.find_visible_failed_adds())
+            .chain(std::mem::take(&mut self.duplicates))
+            .chain(self.find_divergence());
+        let count = |predicate: fn(&ElementState) -> bool| {
+            self.elements.iter().filter(|e| predicate(e)).count()
+        };
         let acknowledged = count(|element| element.is_acknowledged);
-        let not_tested = &*not_tested("no element was acknowledged");
-        let doubt = if self.not_lists > 0 {
+        let not_tested = &*not_tested_summary("no element was acknowledged");
+        let unknown_reason = if self.non_list_reads > 0 {
             Some("Some reads did not return a list, so their contents could not be checked.")
         } else if self.final_reads().is_empty() {
             Some("No final read succeeded, so lost elements could not be checked.")
@@ -290,23 +314,26 @@ impl<'a> GrowSet<'a> {
         } else {
             None
         };
-        let mut figures = std::collections::BTreeMap::from([
-            ("elements", count(|element| element.add.is_some()).into()),
+        let mut stats = std::collections::BTreeMap::from([
+            (
+                "elements",
+                count(|element| element.first_add.is_some()).into(),
+            ),
             ("acknowledged", acknowledged.into()),
             ("reads", self.reads.into()),
         ]);
-        figures.extend(self.stable_latency_ms().map(|ms| ("stable_latency_ms", ms)));
-        Judgement {
+        stats.extend(self.stable_latency_ms().map(|ms| ("stable_latency_ms", ms)));
+        Report {
             noun: "set",
-            objects: 1,
-            judged: self.history.ops.len(),
-            doubt: doubt.map(str::to_owned),
-            finding: Some(format!(
+            object_count: 1,
+            checked_ops: self.history.ops.len(),
+            unknown_reason: unknown_reason.map(str::to_owned),
+            valid_summary: Some(format!(
                 "All nodes converged on the same set, including {}.",
-                counted(acknowledged, "acknowledged element")
+                pluralize(acknowledged, "acknowledged element")
             )),
-            figures,
-            ..Judgement::of(findings)
+            stats,
+            ..Report::from_violations(violations)
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Small sets that pass and fail, and the check against brute force.
+//! Example-based tests of the grow-only set checker, and comparisons with brute force.
 
 use std::collections::BTreeSet;
 
@@ -8,19 +8,19 @@ use serde_json::Value;
 
 use super::*;
 use crate::judge::replicated::views;
-use crate::run::test_history::{Step, TestHistory};
+use crate::run::test_history::{TestEvent, TestHistory};
 use crate::run::{CheckResult, Operation};
 use crate::{Budget, Level, ModelKind, Verdict};
 
-fn judge(history: TestHistory) -> CheckResult {
-    history.judge(ModelKind::GSet, Level::Eventual)
+fn check_history(history: TestHistory) -> CheckResult {
+    history.check(ModelKind::GSet, Level::Eventual)
 }
 
-fn kinds(result: &CheckResult) -> Vec<&str> {
+fn anomaly_kinds(result: &CheckResult) -> Vec<&str> {
     result.anomalies.iter().map(|a| a.kind.as_str()).collect()
 }
 
-/// 1 and 2 are acknowledged by n0 and n1.
+/// Returns a history in which n0 acknowledges element 1 and n1 acknowledges element 2.
 fn two_adds() -> TestHistory {
     let mut history = TestHistory::new();
     history.ok("n0", "broadcast", 1, 1);
@@ -28,26 +28,26 @@ fn two_adds() -> TestHistory {
     history
 }
 
-/// Ends with these reads at n0, n1, ...
-fn ending(mut history: TestHistory, reads: &[&[i64]]) -> CheckResult {
-    history.finally();
+/// Appends final reads that return `reads` on n0, n1 and so on, and checks the history.
+fn check_with_final_reads(mut history: TestHistory, reads: &[&[i64]]) -> CheckResult {
+    history.start_final_phase();
     for (n, read) in reads.iter().enumerate() {
         history.ok(&format!("n{n}"), "read", (), read.to_vec());
     }
-    judge(history)
+    check_history(history)
 }
 
 #[test]
-fn every_element_on_every_node_passes() {
-    let result = ending(two_adds(), &[&[1, 2], &[2, 1]]);
+fn fully_replicated_set_is_valid() {
+    let result = check_with_final_reads(two_adds(), &[&[1, 2], &[2, 1]]);
     assert_eq!(result.verdict, Verdict::Valid, "{result:?}");
     assert_eq!(result.figures["acknowledged"], 2);
 }
 
 #[test]
-fn an_element_that_one_node_lacks_is_lost_there() {
-    let result = ending(two_adds(), &[&[1], &[1, 2]]);
-    assert_eq!(kinds(&result), ["lost-element", "diverged"]);
+fn element_missing_on_one_node_is_lost() {
+    let result = check_with_final_reads(two_adds(), &[&[1], &[1, 2]]);
+    assert_eq!(anomaly_kinds(&result), ["lost-element", "diverged"]);
     assert_eq!(
         result.anomalies[0].summary,
         "Lost element: 2 is missing from the final read on n0, although n1 acknowledged it (op \
@@ -61,33 +61,36 @@ fn an_element_that_one_node_lacks_is_lost_there() {
 }
 
 #[test]
-fn only_the_last_final_read_of_a_node_counts() {
+fn only_last_final_read_must_converge() {
     let mut history = two_adds();
-    history.finally();
+    history.start_final_phase();
     history.ok("n0", "read", (), [1]);
-    assert_eq!(ending(history, &[&[1, 2], &[1, 2]]).verdict, Verdict::Valid);
+    assert_eq!(
+        check_with_final_reads(history, &[&[1, 2], &[1, 2]]).verdict,
+        Verdict::Valid
+    );
 }
 
 #[test]
-fn of_final_reads_that_overlap_the_one_that_began_last_counts() {
+fn last_invoked_final_read_is_used() {
     let mut history = two_adds();
     history.ok("n1", "read", (), [1, 2]);
-    history.finally();
+    history.start_final_phase();
     let slow = history.invoke("n0", "read", ());
     history.ok("n0", "read", (), [1, 2]);
     history.complete_ok(slow, [1]);
-    let result = judge(history);
+    let result = check_history(history);
     assert_eq!(result.verdict, Verdict::Valid, "{result:?}");
 }
 
 #[test]
-fn what_a_node_has_shown_must_stay() {
+fn observed_element_must_not_vanish() {
     let mut history = two_adds();
     history.ok("n0", "read", (), [1, 2]);
     history.ok("n1", "read", (), [2]);
     history.ok("n0", "read", (), [1]);
-    let result = ending(history, &[&[1, 2], &[1, 2]]);
-    assert_eq!(kinds(&result), ["lost-element"]);
+    let result = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
+    assert_eq!(anomaly_kinds(&result), ["lost-element"]);
     assert!(
         result
             .summary
@@ -97,20 +100,26 @@ fn what_a_node_has_shown_must_stay() {
 }
 
 #[test]
-fn overlapping_reads_may_differ_either_way() {
+fn concurrent_reads_may_differ() {
     let mut history = two_adds();
     let slow = history.invoke("n0", "read", ());
     history.ok("n0", "read", (), [1, 2]);
     history.complete_ok(slow, [1]);
-    assert_eq!(ending(history, &[&[1, 2], &[1, 2]]).verdict, Verdict::Valid);
+    assert_eq!(
+        check_with_final_reads(history, &[&[1, 2], &[1, 2]]).verdict,
+        Verdict::Valid
+    );
 }
 
 #[test]
-fn what_nobody_added_is_a_phantom() {
+fn unadded_and_failed_elements_are_phantoms() {
     let mut history = two_adds();
     history.fail("n0", "broadcast", 3);
-    let result = ending(history, &[&[1, 2, 3, 99], &[1, 2, 3, 99]]);
-    assert_eq!(kinds(&result), ["phantom-element", "phantom-element"]);
+    let result = check_with_final_reads(history, &[&[1, 2, 3, 99], &[1, 2, 3, 99]]);
+    assert_eq!(
+        anomaly_kinds(&result),
+        ["phantom-element", "phantom-element"]
+    );
     assert_eq!(
         result.anomalies[0].summary,
         "Unexpected element: op 7 on n0 returned 99, which had not been added."
@@ -123,53 +132,62 @@ fn what_nobody_added_is_a_phantom() {
 }
 
 #[test]
-fn an_element_may_be_shown_before_it_is_acknowledged_but_not_before_it_is_added() {
+fn element_may_be_visible_once_add_is_invoked() {
     let mut history = TestHistory::new();
     let add = history.invoke("n0", "broadcast", 1);
     history.ok("n1", "read", (), [1]);
     history.complete_ok(add, 1);
-    assert_eq!(ending(history, &[&[1], &[1]]).verdict, Verdict::Valid);
+    assert_eq!(
+        check_with_final_reads(history, &[&[1], &[1]]).verdict,
+        Verdict::Valid
+    );
 
     let mut history = TestHistory::new();
     history.ok("n1", "read", (), [1]);
     history.ok("n0", "broadcast", 1, 1);
-    assert_eq!(kinds(&ending(history, &[&[1], &[1]])), ["phantom-element"]);
+    assert_eq!(
+        anomaly_kinds(&check_with_final_reads(history, &[&[1], &[1]])),
+        ["phantom-element"]
+    );
 }
 
 #[test]
-fn an_element_twice_in_one_read_is_a_duplicate() {
-    let result = ending(two_adds(), &[&[1, 2, 1], &[1, 2]]);
-    assert_eq!(kinds(&result), ["duplicate-element"]);
+fn detects_duplicate_element_in_read() {
+    let result = check_with_final_reads(two_adds(), &[&[1, 2, 1], &[1, 2]]);
+    assert_eq!(anomaly_kinds(&result), ["duplicate-element"]);
 }
 
 #[test]
-fn an_unknown_add_may_be_missing_but_alike_everywhere() {
+fn nodes_must_agree_on_indeterminate_add() {
     let with_unknown = || {
         let mut history = two_adds();
         history.info("n0", "broadcast", 3);
         history
     };
     assert_eq!(
-        ending(with_unknown(), &[&[1, 2], &[1, 2]]).verdict,
+        check_with_final_reads(with_unknown(), &[&[1, 2], &[1, 2]]).verdict,
         Verdict::Valid
     );
     assert_eq!(
-        ending(with_unknown(), &[&[1, 2, 3], &[1, 2, 3]]).verdict,
+        check_with_final_reads(with_unknown(), &[&[1, 2, 3], &[1, 2, 3]]).verdict,
         Verdict::Valid
     );
     assert_eq!(
-        kinds(&ending(with_unknown(), &[&[1, 2, 3], &[1, 2]])),
+        anomaly_kinds(&check_with_final_reads(
+            with_unknown(),
+            &[&[1, 2, 3], &[1, 2]]
+        )),
         ["diverged"]
     );
 }
 
 #[test]
-fn stable_latency_goes_from_the_acknowledgement_to_the_last_read_without_it() {
+fn stable_latency_spans_ack_to_last_stale_read() {
     let mut history = TestHistory::new();
-    history.ok("n0", "broadcast", 1, 1); // known at 1 ms
-    history.ok("n1", "read", (), Vec::new()); // lacks it at 2 ms
-    history.ok("n1", "read", (), Vec::new()); // lacks it at 4 ms
-    let result = ending(history, &[&[1], &[1]]);
+    history.ok("n0", "broadcast", 1, 1); // Acknowledged at 1 ms.
+    history.ok("n1", "read", (), Vec::new()); // Missing at 2 ms.
+    history.ok("n1", "read", (), Vec::new()); // Missing at 4 ms.
+    let result = check_with_final_reads(history, &[&[1], &[1]]);
     assert_eq!(
         result.figures["stable_latency_ms"]["max"].as_f64(),
         Some(3.000_001)
@@ -177,50 +195,50 @@ fn stable_latency_goes_from_the_acknowledgement_to_the_last_read_without_it() {
 }
 
 #[test]
-fn a_node_that_makes_up_elements_needs_no_memory_for_them() {
+fn phantom_anomalies_are_capped() {
     let mut history = TestHistory::new();
     history.ok("n0", "broadcast", 1, 1);
-    let made_up: Vec<i64> = (0..30_000).collect();
-    let result = ending(history, &[&made_up]);
+    let phantoms: Vec<i64> = (0..30_000).collect();
+    let result = check_with_final_reads(history, &[&phantoms]);
     assert_eq!(result.verdict, Verdict::Invalid);
     assert_eq!(result.figures["elements"], 1);
     assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
 }
 
 #[test]
-fn elements_without_an_add_are_distinguished_up_to_a_number() {
+fn tracked_phantoms_are_capped() {
     let mut history = TestHistory::new();
     let phantoms: Vec<i64> = (0..2 * MAX_PHANTOMS as i64).collect();
     history.ok("n0", "read", (), phantoms);
     let history = history.into_history();
-    let set = GrowSet::of(&history).expect("operations of a set");
+    let set = GrowSetChecker::from_history(&history).expect("operations of a set");
     assert_eq!(set.elements.len(), MAX_PHANTOMS);
     assert_eq!(set.phantoms.count(), 2 * MAX_PHANTOMS as u64);
 }
 
 #[test]
 fn some_violations_need_no_final_read() {
-    let shows = |reads: &[&[i64]]| {
+    let is_invalid = |reads: &[&[i64]]| {
         let mut history = two_adds();
         for read in reads {
             history.ok("n0", "read", (), read.to_vec());
         }
-        judge(history).verdict == Verdict::Invalid
+        check_history(history).verdict == Verdict::Invalid
     };
-    assert!(!shows(&[&[1], &[1, 2]]));
-    assert!(shows(&[&[1, 3]]), "a phantom");
-    assert!(shows(&[&[1, 1]]), "twice");
-    assert!(shows(&[&[1, 2], &[1]]), "vanished");
+    assert!(!is_invalid(&[&[1], &[1, 2]]));
+    assert!(is_invalid(&[&[1, 3]]), "a phantom");
+    assert!(is_invalid(&[&[1, 1]]), "a duplicate");
+    assert!(is_invalid(&[&[1, 2], &[1]]), "vanished");
 }
 
 #[test]
-fn without_reads_that_tell_something_nothing_is_decided() {
-    let unknown = judge(two_adds());
+fn verdict_is_unknown_without_usable_reads() {
+    let unknown = check_history(two_adds());
     assert_eq!(unknown.verdict, Verdict::Unknown);
     assert!(unknown.summary.contains("No final read"), "{unknown:?}");
     let mut history = two_adds();
     history.ok("n0", "read", (), "all of them");
-    let unknown = ending(history, &[&[1, 2], &[1, 2]]);
+    let unknown = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
     assert_eq!(unknown.verdict, Verdict::Unknown);
     assert!(
         unknown.summary.contains("did not return a list"),
@@ -228,49 +246,51 @@ fn without_reads_that_tell_something_nothing_is_decided() {
     );
     let mut history = two_adds();
     history.ok("n0", "read", (), [1, 1]);
-    assert_eq!(judge(history).verdict, Verdict::Invalid);
+    assert_eq!(check_history(history).verdict, Verdict::Invalid);
 }
 
 #[test]
-fn quantiles_are_those_of_all_stable_elements() {
+fn latency_quantiles_cover_all_stable_elements() {
     let mut history = TestHistory::new();
     (1..=100).for_each(|n| history.ok("n0", "broadcast", n, n));
-    // Half of them is there at 200 ms, all but one at 202 ms, the last one later.
+    // The read at 200 ms returns half of the elements, and the read at 202 ms returns all but one.
     history.ok("n1", "read", (), (51..=100).collect::<Vec<_>>());
     history.ok("n1", "read", (), (2..=100).collect::<Vec<_>>());
     let all: Vec<i64> = (1..=100).collect();
-    let result = ending(history, &[&all]);
+    let result = check_with_final_reads(history, &[&all]);
     let latency = &result.figures["stable_latency_ms"];
     let quantiles = ["p50", "p95", "p99", "max"].map(|name| latency[name].as_f64());
-    // Each is acknowledged at an odd millisecond: 2 at 3 ms and missing at 200 ms, and so on.
+    // Element n is acknowledged at 2n - 1 ms. For example, 2 is known at 3 ms and missing at 200
+    // ms.
     let expected = [101.000_001, 191.000_001, 201.000_001, 201.000_001];
     assert_eq!(quantiles, expected.map(Some));
 }
 
 #[derive(Debug, Clone)]
-enum Move {
+enum Action {
     Add { node: u8, end: u8 },
     Read { node: u8, mask: u8 },
-    SlowRead { node: u8 },
-    EndSlow { mask: u8 },
+    InvokeRead { node: u8 },
+    CompleteRead { mask: u8 },
 }
 
-fn moves() -> impl Strategy<Value = Move> {
+fn arb_action() -> impl Strategy<Value = Action> {
     prop_oneof![
-        4 => (0..2u8, 0..6u8).prop_map(|(node, end)| Move::Add { node, end }),
-        2 => (0..2u8, mask()).prop_map(|(node, mask)| Move::Read { node, mask }),
-        1 => (0..2u8).prop_map(|node| Move::SlowRead { node }),
-        1 => mask().prop_map(|mask| Move::EndSlow { mask }),
+        4 => (0..2u8, 0..6u8).prop_map(|(node, end)| Action::Add { node, end }),
+        2 => (0..2u8, arb_mask()).prop_map(|(node, mask)| Action::Read { node, mask }),
+        1 => (0..2u8).prop_map(|node| Action::InvokeRead { node }),
+        1 => arb_mask().prop_map(|mask| Action::CompleteRead { mask }),
     ]
 }
 
-/// Which elements a read lacks, and the two ways in which it contains too much.
-fn mask() -> impl Strategy<Value = u8> {
+/// Returns a strategy for the bit mask that `read_result` uses to corrupt a read.
+fn arb_mask() -> impl Strategy<Value = u8> {
     prop_oneof![3 => Just(0u8), 2 => 0..64u8]
 }
 
-/// The elements 0.. that were added so far without those of the mask; bit 5 makes one up.
-fn read(added: i64, mask: u8) -> Vec<i64> {
+/// Returns the elements `0..added`, omitting those selected by bits 0 to 4 of `mask`. Bit 5 adds a
+/// phantom element.
+fn read_result(added: i64, mask: u8) -> Vec<i64> {
     let mut read: Vec<i64> = (0..added).filter(|n| mask >> n.min(&4) & 1 == 0).collect();
     if mask >> 5 & 1 == 1 {
         read.push(77);
@@ -278,12 +298,12 @@ fn read(added: i64, mask: u8) -> Vec<i64> {
     read
 }
 
-fn play(moves: &[Move], ends: [u8; 2]) -> TestHistory {
+fn build_history(actions: &[Action], final_masks: [u8; 2]) -> TestHistory {
     let mut history = TestHistory::new();
-    let (mut slow, mut added) = (Vec::new(), 0);
-    for step in moves {
+    let (mut pending_reads, mut added) = (Vec::new(), 0);
+    for step in actions {
         match step {
-            Move::Add { node, end } => {
+            Action::Add { node, end } => {
                 let node = format!("n{node}");
                 match end {
                     0 => history.fail(&node, "broadcast", added),
@@ -292,30 +312,32 @@ fn play(moves: &[Move], ends: [u8; 2]) -> TestHistory {
                 }
                 added += 1;
             }
-            Move::Read { node, mask } => {
-                history.ok(&format!("n{node}"), "read", (), read(added, *mask));
+            Action::Read { node, mask } => {
+                history.ok(&format!("n{node}"), "read", (), read_result(added, *mask));
             }
-            Move::SlowRead { node } => slow.push(history.invoke(&format!("n{node}"), "read", ())),
-            Move::EndSlow { mask } => {
-                if let Some(begun) = slow.pop() {
-                    history.complete_ok(begun, read(added, *mask));
+            Action::InvokeRead { node } => {
+                pending_reads.push(history.invoke(&format!("n{node}"), "read", ()))
+            }
+            Action::CompleteRead { mask } => {
+                if let Some(pending) = pending_reads.pop() {
+                    history.complete_ok(pending, read_result(added, *mask));
                 }
             }
         }
     }
-    history.finally();
-    for (n, mask) in ends.into_iter().enumerate() {
-        history.ok(&format!("n{n}"), "read", (), read(added, mask));
+    history.start_final_phase();
+    for (n, mask) in final_masks.into_iter().enumerate() {
+        history.ok(&format!("n{n}"), "read", (), read_result(added, mask));
     }
     history
 }
 
-fn operations(history: TestHistory) -> Vec<Operation> {
-    let steps = history.into_steps().into_iter();
+fn completed_ops(history: TestHistory) -> Vec<Operation> {
+    let steps = history.into_events().into_iter();
     steps
         .filter_map(|step| match step {
-            Step::Complete(op) => Some(op),
-            Step::Invoke(_) => None,
+            TestEvent::Complete(op) => Some(op),
+            TestEvent::Invoke(_) => None,
         })
         .collect()
 }
@@ -325,7 +347,7 @@ fn contents(read: &Operation) -> BTreeSet<i64> {
     items.iter().filter_map(Value::as_i64).collect()
 }
 
-/// The demands, word by word.
+/// Checks the requirements directly, by comparing all reads and adds.
 fn is_valid_by_brute_force(ops: &[Operation]) -> bool {
     let element = |op: &Operation| op.invocation.value.as_i64().expect("an integer");
     let of_kind =
@@ -357,8 +379,8 @@ fn is_valid_by_brute_force(ops: &[Operation]) -> bool {
     no_phantoms && nothing_vanishes && complete && agree
 }
 
-/// The greatest stable latency by its definition, element by element and read by read.
-fn greatest_latency_by_brute_force(ops: &[Operation]) -> Option<f64> {
+/// Computes the maximum stable latency in milliseconds directly from its definition.
+fn brute_force_max_latency_ms(ops: &[Operation]) -> Option<f64> {
     let reads = || {
         ops.iter()
             .filter(|op| op.invocation.f == "read" && op.is_ok())
@@ -390,37 +412,39 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn the_check_agrees_with_brute_force(
-        moves in prop::collection::vec(moves(), 0..9),
-        end in mask(),
-        other in mask(),
+    fn matches_brute_force(
+        actions in prop::collection::vec(arb_action(), 0..9),
+        end in arb_mask(),
+        other in arb_mask(),
     ) {
-        // The made-up 77 is a phantom the first time; what else is wrong must be found as well.
-        let history = || play(&moves, [end, other]);
-        let ops = operations(history());
-        let result = judge(history());
+        // The phantom 77 is only reported on its first appearance. It must not hide other
+        // violations.
+        let history = || build_history(&actions, [end, other]);
+        let ops = completed_ops(history());
+        let result = check_history(history());
         let expected = is_valid_by_brute_force(&ops);
-        // Without an acknowledged element nothing was tested, which is no violation.
+        // Without an acknowledged element the verdict is unknown, so only `Invalid` is compared.
         prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
-        let greatest = greatest_latency_by_brute_force(&ops);
-        let told = result.figures.get("stable_latency_ms").and_then(|l| l["max"].as_f64());
-        prop_assert_eq!(told, greatest);
+        let greatest = brute_force_max_latency_ms(&ops);
+        let reported = result.figures.get("stable_latency_ms").and_then(|l| l["max"].as_f64());
+        prop_assert_eq!(reported, greatest);
     }
 
-    /// Overlapping reads of a node may each lack something: that is no state of the node.
+    /// Excludes concurrent reads. The checker lets them miss different elements, but the oracle
+    /// requires a single sequence of states per node.
     #[test]
-    fn the_rule_agrees_with_the_definition_for_all_objects(
-        moves in prop::collection::vec(moves(), 0..9),
-        end in mask(),
-        other in mask(),
+    fn matches_generic_oracle(
+        actions in prop::collection::vec(arb_action(), 0..9),
+        end in arb_mask(),
+        other in arb_mask(),
     ) {
-        let is_slow = |step: &Move| matches!(step, Move::SlowRead { .. } | Move::EndSlow { .. });
-        let moves: Vec<Move> = moves.into_iter().filter(|step| !is_slow(step)).collect();
-        let result = judge(play(&moves, [end, other]));
-        let history = play(&moves, [end, other]).into_history();
-        let sets = crate::judge::GrowingSets::default();
-        let judged = views::judge_own(&sets, views::OwnUpdates::Finally, &history, &Budget::AMPLE).expect("operations of a set");
-        let is_valid = judged.violations.is_empty();
+        let is_concurrent_read = |step: &Action| matches!(step, Action::InvokeRead { .. } | Action::CompleteRead { .. });
+        let actions: Vec<Action> = actions.into_iter().filter(|step| !is_concurrent_read(step)).collect();
+        let result = check_history(build_history(&actions, [end, other]));
+        let history = build_history(&actions, [end, other]).into_history();
+        let sets = crate::judge::GrowOnlySets::default();
+        let report = views::check_node_views(&sets, views::LocalVisibility::Eventual, &history, &Budget::DEFAULT).expect("operations of a set");
+        let is_valid = report.violations.is_empty();
         prop_assert_eq!(is_valid, result.verdict != Verdict::Invalid, "{:?}", result);
     }
 }

@@ -1,7 +1,7 @@
-//! What all three Rust programs share: what a node has seen, answers and gossips.
+//! The broadcast node that the three Rust test programs share.
 #![expect(
     clippy::disallowed_types,
-    reason = "here an order that nobody can foresee is wanted"
+    reason = "this program deliberately depends on hash set order"
 )]
 
 use std::collections::HashSet;
@@ -13,10 +13,11 @@ use serde_json::{Value, json};
 
 use crate::chance;
 
-/// The time between two gossips.
-pub(crate) const INTERVAL: Duration = Duration::from_millis(100);
+/// The interval between gossip messages.
+pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Keeps each value in a file before it shows it, so that a crash loses nothing.
+/// A broadcast node that writes each value to a file before exposing it, so that a crash loses
+/// nothing.
 pub(crate) struct Node {
     pub(crate) quiet: bool,
     id: String,
@@ -26,51 +27,56 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// A node that knows what it kept before a crash.
+    /// Creates a node and recovers any values that were stored before a crash.
     pub(crate) fn open() -> io::Result<Self> {
         let path = "seen.txt";
         let file = OpenOptions::new().append(true).create(true).open(path)?;
-        let kept = std::fs::read_to_string(path)?;
+        let stored = std::fs::read_to_string(path)?;
         Ok(Self {
             quiet: std::env::args().any(|arg| arg == "quiet"),
             id: String::new(),
             peers: Vec::new(),
-            seen: kept.lines().filter_map(|line| line.parse().ok()).collect(),
+            seen: stored
+                .lines()
+                .filter_map(|line| line.parse().ok())
+                .collect(),
             file,
         })
     }
 
-    /// Answers a line.
+    /// Handles one JSON message and sends the response, if it needs one.
     pub(crate) fn handle(&mut self, line: &str) -> io::Result<()> {
         let message: Value = serde_json::from_str(line)?;
         let body = &message["body"];
         let kind = body["type"].as_str().unwrap_or_default();
-        let mut answer = json!({"type": format!("{kind}_ok"), "in_reply_to": body["msg_id"]});
+        let mut response = json!({"type": format!("{kind}_ok"), "in_reply_to": body["msg_id"]});
         match kind {
             "init" => {
-                self.id = text(&body["node_id"]);
-                self.peers = list(&body["node_ids"]).map(text).collect();
+                self.id = to_string(&body["node_id"]);
+                self.peers = array_items(&body["node_ids"]).map(to_string).collect();
                 self.peers.retain(|peer| *peer != self.id);
             }
             "broadcast" => self.add(&body["message"])?,
-            "read" => answer["messages"] = self.values(),
-            "gossip" => return list(&body["values"]).try_for_each(|value| self.add(value)),
+            "read" => response["messages"] = self.values(),
+            "gossip" => return array_items(&body["values"]).try_for_each(|value| self.add(value)),
             _ => {}
         }
-        self.send(&message["src"], &answer)
+        self.send(&message["src"], &response)
     }
 
-    /// Tells one peer everything. Lost messages do not matter: the next one says it again.
-    pub(crate) fn gossip(&self, chance: Option<&Value>) -> io::Result<()> {
+    /// Sends all known values to a random peer. Each message carries the full set, so message loss
+    /// is harmless.
+    pub(crate) fn gossip(&self, samples: Option<&Value>) -> io::Result<()> {
         if self.peers.is_empty() {
             return Ok(());
         }
-        let draw = usize::try_from(chance::draw() % self.peers.len() as u64).unwrap_or_default();
-        let body = json!({"type": "gossip", "values": self.values(), "chance": chance});
-        self.send(&json!(self.peers[draw]), &body)
+        let peer_index =
+            usize::try_from(chance::random_u64() % self.peers.len() as u64).unwrap_or_default();
+        let body = json!({"type": "gossip", "values": self.values(), "chance": samples});
+        self.send(&json!(self.peers[peer_index]), &body)
     }
 
-    /// In the order of the set, which differs from one program to the next.
+    /// Returns the values in hash set order, which normally differs between processes.
     fn values(&self) -> Value {
         self.seen.iter().copied().collect()
     }
@@ -91,10 +97,10 @@ impl Node {
     }
 }
 
-fn text(value: &Value) -> String {
+fn to_string(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }
 
-fn list(value: &Value) -> impl Iterator<Item = &Value> {
+fn array_items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }

@@ -1,8 +1,8 @@
-//! Threads of the standard library and channels between them, with timeouts.
+//! A broadcast node built on standard library threads and channels with timeouts.
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stderr,
-    reason = "a program as people write it, with clocks and pauses"
+    reason = "models an ordinary program that uses clocks and sleeps"
 )]
 
 mod chance;
@@ -13,28 +13,28 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
-use node::{INTERVAL, Node};
+use node::{GOSSIP_INTERVAL, Node};
 
 enum Event {
     Line(String),
     Tick,
-    End,
+    Eof,
 }
 
 fn main() -> io::Result<()> {
     let (sender, events) = mpsc::channel();
     let ticks = sender.clone();
-    thread::spawn(move || read(&sender));
+    thread::spawn(move || read_stdin(&sender));
     thread::spawn(move || tick(&ticks));
 
     let mut node = Node::open()?;
     let mut idle = 0;
-    let patience = Duration::from_millis(if node.quiet { 1000 } else { 40 });
+    let timeout = Duration::from_millis(if node.quiet { 1000 } else { 40 });
     loop {
-        match events.recv_timeout(patience) {
+        match events.recv_timeout(timeout) {
             Ok(Event::Line(line)) => node.handle(&line)?,
-            Ok(Event::Tick) => node.gossip(extras(&node)?.as_ref())?,
-            Ok(Event::End) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
+            Ok(Event::Tick) => node.gossip(collect_samples(&node)?.as_ref())?,
+            Ok(Event::Eof) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
             Err(RecvTimeoutError::Timeout) => idle += 1,
         }
         if idle == 100 {
@@ -44,9 +44,9 @@ fn main() -> io::Result<()> {
     }
 }
 
-fn read(events: &Sender<Event>) {
+fn read_stdin(events: &Sender<Event>) {
     let lines = io::stdin().lines().map_while(Result::ok).map(Event::Line);
-    for event in lines.chain([Event::End]) {
+    for event in lines.chain([Event::Eof]) {
         if events.send(event).is_err() {
             return;
         }
@@ -55,17 +55,17 @@ fn read(events: &Sender<Event>) {
 
 fn tick(events: &Sender<Event>) {
     while events.send(Event::Tick).is_ok() {
-        thread::sleep(INTERVAL);
+        thread::sleep(GOSSIP_INTERVAL);
     }
 }
 
-/// What two further threads found.
-fn extras(node: &Node) -> io::Result<Option<serde_json::Value>> {
+/// Samples nondeterministic values on two new threads. Returns `None` in quiet mode.
+fn collect_samples(node: &Node) -> io::Result<Option<serde_json::Value>> {
     if node.quiet {
         return Ok(None);
     }
-    let threads = [thread::spawn(chance::take), thread::spawn(chance::take)];
-    let found = threads.map(|thread| thread.join().unwrap_or(Err(io::ErrorKind::Other.into())));
-    let found: io::Result<Vec<_>> = found.into_iter().collect();
-    Ok(Some(found?.into()))
+    let threads = [thread::spawn(chance::sample), thread::spawn(chance::sample)];
+    let results = threads.map(|thread| thread.join().unwrap_or(Err(io::ErrorKind::Other.into())));
+    let samples: io::Result<Vec<_>> = results.into_iter().collect();
+    Ok(Some(samples?.into()))
 }

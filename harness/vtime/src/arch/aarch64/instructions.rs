@@ -1,21 +1,21 @@
 //! Traps, hides or disables instructions with nondeterministic results.
 
 use super::registers::Registers;
-use crate::memory::Memory;
+use crate::memory::TraceeMemory;
 
 /// Encodings of `mrs` for `CNTVCT_EL0`, `CNTVCTSS_EL0` and `CNTFRQ_EL0`, with the destination
 /// register masked out.
-const COUNTER: u32 = 0xd53b_e040;
-const COUNTER_IN_ORDER: u32 = 0xd53b_e0c0;
-const FREQUENCY: u32 = 0xd53b_e000;
-const REGISTER: u32 = 31;
+const MRS_CNTVCT: u32 = 0xd53b_e040;
+const MRS_CNTVCTSS: u32 = 0xd53b_e0c0;
+const MRS_CNTFRQ: u32 = 0xd53b_e000;
+const DEST_REGISTER_MASK: u32 = 31;
 
 /// The counter ticks once per nanosecond, as on ARMv8.6 and later.
 const FREQUENCY_HZ: u64 = 1_000_000_000;
 
 /// `PR_PAC_SET_ENABLED_KEYS`, and the mask of the four address authentication keys.
-const SET_ENABLED_KEYS: u64 = 60;
-const ADDRESS_KEYS: u64 = 0xf;
+const PR_PAC_SET_ENABLED_KEYS: u64 = 60;
+const PAC_ADDRESS_KEYS: u64 = 0xf;
 
 /// Bits to clear in `AT_HWCAP` and `AT_HWCAP2`. `CPUID` advertises the CPU identification
 /// registers. `RNG` advertises the `RNDR` instruction, which cannot be trapped.
@@ -24,35 +24,35 @@ pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [1 << 11, 1 << 16];
 /// After execve, injects `prctl` calls that trap counter reads and disable pointer authentication.
 /// Each execve resets the trap and generates new random keys. Returns whether the hardware random
 /// number generator is hidden.
-pub(crate) fn hide(call: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
+pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
     let counter = [libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV].map(|word| word as u64);
-    for [option, value] in [counter, [SET_ENABLED_KEYS, ADDRESS_KEYS]] {
+    for [option, value] in [counter, [PR_PAC_SET_ENABLED_KEYS, PAC_ADDRESS_KEYS]] {
         // Errors are ignored. A kernel that rejects the first call was already recorded at launch,
         // and the second call fails on CPUs without pointer authentication.
-        let _refused = call(libc::SYS_prctl, [option, value, 0, 0, 0, 0]);
+        let _refused = inject(libc::SYS_prctl, [option, value, 0, 0, 0, 0]);
     }
     true
 }
 
 /// Emulates reads of the counter and its frequency.
 #[derive(Debug, Default)]
-pub(crate) struct Instructions {}
+pub(crate) struct InstructionEmulator {}
 
-impl Instructions {
+impl InstructionEmulator {
     /// Emulates the faulting instruction and returns the new registers, or `None` for other faults.
-    pub(crate) fn answer(
+    pub(crate) fn emulate(
         &mut self,
         mut registers: Registers,
-        memory: Memory,
+        memory: TraceeMemory,
         read_clock_ns: impl FnOnce() -> u64,
     ) -> Option<Registers> {
         let code = memory.u32(registers.instruction())?;
-        let value = match code & !REGISTER {
-            COUNTER | COUNTER_IN_ORDER => read_clock_ns(),
-            FREQUENCY => FREQUENCY_HZ,
+        let value = match code & !DEST_REGISTER_MASK {
+            MRS_CNTVCT | MRS_CNTVCTSS => read_clock_ns(),
+            MRS_CNTFRQ => FREQUENCY_HZ,
             _ => return None,
         };
-        registers.complete_instruction((code & REGISTER) as usize, value);
+        registers.complete_instruction((code & DEST_REGISTER_MASK) as usize, value);
         Some(registers)
     }
 }

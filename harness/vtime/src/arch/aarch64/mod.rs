@@ -5,11 +5,15 @@ pub(crate) mod page;
 pub(super) mod registers;
 pub(crate) mod sites;
 
+/// `AUDIT_ARCH_AARCH64`, which identifies the architecture in seccomp filters.
 pub(crate) const AUDIT_ARCH: u32 = 0xc000_00b7;
+/// The index of the `child_tid` argument of `clone`.
 pub(crate) const CHILD_TID_ARG: usize = 4;
-/// `svc #0`.
-pub(crate) const SYSCALL: [u8; 4] = 0xd400_0001_u32.to_le_bytes();
+/// The encoding of `svc #0`.
+pub(crate) const SYSCALL_INSTRUCTION: [u8; 4] = 0xd400_0001_u32.to_le_bytes();
+/// The alignment of instructions, in bytes.
 pub(crate) const CODE_ALIGNMENT: usize = 4;
+/// Whether newly written code can run without flushing the instruction cache.
 pub(crate) const IS_CODE_COHERENT: bool = false;
 
 /// Placeholder numbers for system calls that AArch64 lacks. -1 is reserved for skipped calls.
@@ -35,19 +39,20 @@ pub(crate) mod legacy {
 
 /// No-op on AArch64, where switching between threads with different trap settings costs only one
 /// register write.
-pub(crate) mod faults {
+pub(crate) mod tracer_traps {
+    /// A guard that has no effect on this architecture.
     #[derive(Debug)]
-    pub(crate) struct Faults;
+    pub(crate) struct TrapGuard;
 
-    impl Faults {
-        pub(crate) fn begin() -> Self {
+    impl TrapGuard {
+        pub(crate) fn new() -> Self {
             Self
         }
     }
 
-    pub(crate) fn renew() {}
+    pub(crate) fn enable() {}
 
-    pub(crate) fn allow() {}
+    pub(crate) fn disable() {}
 }
 
 /// Returns a `/proc/cpuinfo` entry with only baseline features. Implementer 0 is reserved for

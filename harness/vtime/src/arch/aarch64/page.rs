@@ -4,10 +4,11 @@
 /// free even in a 39-bit address space, and is aligned for every page size.
 pub(crate) const ADDRESS: u64 = 0x30_0000_0000;
 
-pub(crate) const CODE: &[u8] = include_bytes!("page.bin");
+/// The page's machine code, assembled from `page.S`.
+pub(crate) const TRAMPOLINE_CODE: &[u8] = include_bytes!("page.bin");
 
 /// System calls that the page's code can make without a ptrace stop.
-pub(crate) const FREE_CALLS: &[i64] = &[
+pub(crate) const UNTRAPPED_SYSCALLS: &[i64] = &[
     libc::SYS_read,
     libc::SYS_ppoll,
     libc::SYS_epoll_pwait,
@@ -18,10 +19,11 @@ pub(crate) const FREE_CALLS: &[i64] = &[
 /// Prefix of the vDSO's symbol names. The AArch64 vDSO has no `time` or `getcpu`.
 pub(crate) const VDSO_PREFIX: &[u8] = b"__kernel_";
 
+/// The length of the jump that overwrites a vDSO function.
 pub(crate) const REDIRECT_BYTES: usize = 16;
 
 /// Returns the code that overwrites a vDSO function with a jump to `entry`.
-pub(crate) fn redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
+pub(crate) fn encode_vdso_redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
     let (high, low) = ((entry >> 32) as u32, u32::from(entry as u16));
     let code = [
         0xd503_245f,             // bti c: required landing pad for indirect calls

@@ -2,59 +2,66 @@
 //!
 //! `x0` holds the first argument on system call entry and the result on exit. The kernel reads the
 //! system call number from `x8` on entry and stores it in a separate register set.
-#![expect(unsafe_code, reason = "libc's structure has no default")]
+#![expect(
+    unsafe_code,
+    reason = "`user_regs_struct` does not implement `Default`"
+)]
 
 use std::io;
 
 use libc::{PTRACE_GETREGSET, PTRACE_SETREGSET, c_uint, iovec, user_regs_struct};
 
-use super::SYSCALL;
-use crate::memory::Memory;
+use super::SYSCALL_INSTRUCTION;
+use crate::memory::TraceeMemory;
 use crate::raw::trace::{Tid, ask};
 
-/// Register sets: `NT_PRSTATUS` and `NT_ARM_SYSTEM_CALL`.
-const GENERAL: usize = 1;
-const SYSTEM_CALL: usize = 0x404;
+/// Register set IDs for `PTRACE_GETREGSET` and `PTRACE_SETREGSET`.
+const NT_PRSTATUS: usize = 1;
+const NT_ARM_SYSTEM_CALL: usize = 0x404;
 
 /// System call number that makes the kernel skip the call and not restart it.
-const NO_CALL: i32 = -1;
+const NO_SYSCALL: i32 = -1;
 
 /// Registers of a stopped thread, accessed by their role in the system call ABI.
 #[derive(Clone, Copy)]
 pub(crate) struct Registers {
-    general: user_regs_struct,
-    call: i32,
+    general_registers: user_regs_struct,
+    syscall_number: i32,
 }
 
 impl Registers {
-    pub(crate) fn read(tid: Tid) -> io::Result<Self> {
+    /// Reads the registers of a stopped tracee with `PTRACE_GETREGSET`.
+    pub(crate) fn read(tid: Tid) -> io::Complete<Self> {
         // SAFETY: an all-zero register set is a valid value, and the kernel fills it.
-        let mut all: Self = unsafe { std::mem::zeroed() };
-        all.transfer(PTRACE_GETREGSET, tid)?;
-        Ok(all)
+        let mut registers: Self = unsafe { std::mem::zeroed() };
+        registers.transfer(PTRACE_GETREGSET, tid)?;
+        Ok(registers)
     }
 
-    pub(crate) fn write(&self, tid: Tid) -> io::Result<()> {
-        let mut all = *self;
-        all.transfer(PTRACE_SETREGSET, tid)
+    /// Writes the registers to a stopped tracee with `PTRACE_SETREGSET`.
+    pub(crate) fn write(&self, tid: Tid) -> io::Complete<()> {
+        let mut registers = *self;
+        registers.transfer(PTRACE_SETREGSET, tid)
     }
 
-    fn transfer(&mut self, request: c_uint, tid: Tid) -> io::Result<()> {
-        transfer_set(request, tid, GENERAL, &mut self.general)?;
-        transfer_set(request, tid, SYSTEM_CALL, &mut self.call)
+    fn transfer(&mut self, request: c_uint, tid: Tid) -> io::Complete<()> {
+        transfer_regset(request, tid, NT_PRSTATUS, &mut self.general_registers)?;
+        transfer_regset(request, tid, NT_ARM_SYSTEM_CALL, &mut self.syscall_number)
     }
 
     /// Returns the number of the pending system call.
-    pub(crate) fn call(&self) -> i64 {
-        i64::from(self.call)
+    pub(crate) fn syscall_number(&self) -> i64 {
+        i64::from(self.syscall_number)
     }
 
+    /// Returns the system call argument at `index`, which must be below 6.
     pub(crate) fn arg(&self, index: usize) -> u64 {
-        self.general.regs[index]
+        self.general_registers.regs[index]
     }
 
+    /// Sets the system call argument at `index`, which must be below 6.
     pub(crate) fn set_arg(&mut self, index: usize, value: u64) {
-        self.general.regs[index] = value;
+        self.general_registers.regs[index] = value;
     }
 
     /// Restores an argument at system call exit. Skips the first, because `x0` holds the result.
@@ -65,68 +72,76 @@ impl Registers {
     }
 
     /// Replaces the pending system call. Preserves `x8`, which the program may reuse.
-    pub(crate) fn set_call(&mut self, number: i64) {
-        self.call = number as i32;
+    pub(crate) fn set_syscall_number(&mut self, number: i64) {
+        self.syscall_number = number as i32;
     }
 
-    pub(crate) fn result(&self) -> i64 {
-        self.general.regs[0].cast_signed()
+    /// Returns the return value of a completed system call.
+    pub(crate) fn return_value(&self) -> i64 {
+        self.general_registers.regs[0].cast_signed()
     }
 
     /// Skips the system call and sets its return value.
-    pub(crate) fn set_result(&mut self, value: i64) {
-        self.call = NO_CALL;
-        self.replace_result(value);
+    pub(crate) fn skip_syscall(&mut self, value: i64) {
+        self.syscall_number = NO_SYSCALL;
+        self.set_return_value(value);
     }
 
     /// Overwrites the return value of a completed system call.
-    pub(crate) fn replace_result(&mut self, value: i64) {
-        self.general.regs[0] = value.cast_unsigned();
+    pub(crate) fn set_return_value(&mut self, value: i64) {
+        self.general_registers.regs[0] = value.cast_unsigned();
     }
 
     /// Returns whether, at a signal stop, the system call was interrupted before it had any effect.
     /// In that case the kernel has already rewound `pc` to the `svc`.
-    pub(crate) fn was_interrupted(&self, memory: Memory) -> bool {
-        memory.bytes(self.general.pc) == Some(SYSCALL)
+    pub(crate) fn was_interrupted(&self, memory: TraceeMemory) -> bool {
+        memory.bytes(self.general_registers.pc) == Some(SYSCALL_INSTRUCTION)
     }
 
     /// Rewinds `pc` so that the thread makes system call `number` when it resumes.
-    pub(crate) fn redo(&mut self, number: i64) {
-        self.call_from(self.general.pc - SYSCALL.len() as u64, number);
+    pub(crate) fn restart_syscall(&mut self, number: i64) {
+        self.prepare_syscall(
+            self.general_registers.pc - SYSCALL_INSTRUCTION.len() as u64,
+            number,
+        );
     }
 
+    /// Returns `sp`.
     pub(crate) fn stack_pointer(&self) -> u64 {
-        self.general.sp
+        self.general_registers.sp
     }
 
-    pub(crate) fn set_stack_pointer(&mut self, at: u64) {
-        self.general.sp = at;
+    /// Sets `sp`.
+    pub(crate) fn set_stack_pointer(&mut self, address: u64) {
+        self.general_registers.sp = address;
     }
 
-    pub(crate) fn instruction(&self) -> u64 {
-        self.general.pc
+    /// Returns `pc`.
+    pub(crate) fn instruction_pointer(&self) -> u64 {
+        self.general_registers.pc
     }
 
-    /// Cancels any current system call and sets up call `number` using the `svc` at `at`.
-    pub(crate) fn call_from(&mut self, at: u64, number: i64) {
-        self.general.pc = at;
-        self.general.regs[8] = number.cast_unsigned();
-        self.call = NO_CALL;
+    /// Cancels any current system call and sets up call `number` to run from the `svc` at
+    /// `address`.
+    pub(crate) fn prepare_syscall(&mut self, address: u64, number: i64) {
+        self.general_registers.pc = address;
+        self.general_registers.regs[8] = number.cast_unsigned();
+        self.syscall_number = NO_SYSCALL;
     }
 
     /// Writes `value` to `register` and advances `pc`. Register 31 (`xzr`) discards the value.
     pub(super) fn complete_instruction(&mut self, register: usize, value: u64) {
-        if let Some(register) = self.general.regs.get_mut(register) {
+        if let Some(register) = self.general_registers.regs.get_mut(register) {
             *register = value;
         }
-        self.general.pc += 4;
+        self.general_registers.pc += 4;
     }
 }
 
-fn transfer_set<T>(request: c_uint, tid: Tid, kind: usize, set: &mut T) -> io::Result<()> {
-    let mut part = iovec {
+fn transfer_regset<T>(request: c_uint, tid: Tid, kind: usize, set: &mut T) -> io::Complete<()> {
+    let mut iov = iovec {
         iov_base: std::ptr::from_mut(set).cast(),
         iov_len: size_of::<T>(),
     };
-    ask(request, tid, kind, (&raw mut part) as usize)
+    ask(request, tid, kind, (&raw mut iov) as usize)
 }

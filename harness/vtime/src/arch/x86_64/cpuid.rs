@@ -19,35 +19,35 @@ const RDPID: u32 = 1 << 22;
 const INITIAL_APIC_ID: u32 = 0xff << 24;
 
 /// Returns the masked result that a tracee sees for `leaf` and `subleaf`.
-pub(super) fn answer(leaf: u32, subleaf: u32, real: CpuidResult) -> CpuidResult {
-    let mut shown = real;
+pub(super) fn mask_result(leaf: u32, subleaf: u32, real: CpuidResult) -> CpuidResult {
+    let mut masked = real;
     match (leaf, subleaf) {
         (1, _) => {
-            shown.ebx &= !INITIAL_APIC_ID;
-            shown.ecx &= !RDRAND;
+            masked.ebx &= !INITIAL_APIC_ID;
+            masked.ecx &= !RDRAND;
         }
         (7, 0) => {
-            shown.ebx &= !(RDSEED | HLE_AND_RTM);
-            shown.ecx &= !(WAITPKG | RDPID);
+            masked.ebx &= !(RDSEED | HLE_AND_RTM);
+            masked.ecx &= !(WAITPKG | RDPID);
         }
         // The x2APIC ID, which is reported at every topology level.
-        (0xb | 0x1f, _) => shown.edx = 0,
+        (0xb | 0x1f, _) => masked.edx = 0,
         // AMD's extended APIC ID, core ID and node ID.
         (0x8000_001e, _) => {
-            shown.eax = 0;
-            shown.ebx &= !0xff;
-            shown.ecx &= !0xff;
+            masked.eax = 0;
+            masked.ebx &= !0xff;
+            masked.ecx &= !0xff;
         }
         _ => {}
     }
-    shown
+    masked
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const FULL: CpuidResult = CpuidResult {
+    const ALL_ONES: CpuidResult = CpuidResult {
         eax: u32::MAX,
         ebx: u32::MAX,
         ecx: u32::MAX,
@@ -55,32 +55,32 @@ mod tests {
     };
 
     /// Returns the bits that are cleared when the CPU reports all bits as set.
-    fn hidden(leaf: u32, subleaf: u32) -> [u32; 4] {
-        let shown = answer(leaf, subleaf, FULL);
-        [shown.eax, shown.ebx, shown.ecx, shown.edx].map(|register| !register)
+    fn cleared_bits(leaf: u32, subleaf: u32) -> [u32; 4] {
+        let masked = mask_result(leaf, subleaf, ALL_ONES);
+        [masked.eax, masked.ebx, masked.ecx, masked.edx].map(|register| !register)
     }
 
     #[test]
-    fn chance_of_the_processor_is_hidden() {
-        assert_eq!(hidden(1, 0), [0, 0xff00_0000, 1 << 30, 0]);
-        assert_eq!(hidden(1, 9), hidden(1, 0));
+    fn nondeterministic_features_are_masked() {
+        assert_eq!(cleared_bits(1, 0), [0, 0xff00_0000, 1 << 30, 0]);
+        assert_eq!(cleared_bits(1, 9), cleared_bits(1, 0));
         assert_eq!(
-            hidden(7, 0),
+            cleared_bits(7, 0),
             [0, 1 << 4 | 1 << 11 | 1 << 18, 1 << 5 | 1 << 22, 0]
         );
     }
 
     #[test]
-    fn which_processor_it_is_is_hidden() {
+    fn cpu_identity_is_masked() {
         for subleaf in 0..3 {
-            assert_eq!(hidden(0xb, subleaf), [0, 0, 0, u32::MAX]);
-            assert_eq!(hidden(0x1f, subleaf), [0, 0, 0, u32::MAX]);
+            assert_eq!(cleared_bits(0xb, subleaf), [0, 0, 0, u32::MAX]);
+            assert_eq!(cleared_bits(0x1f, subleaf), [0, 0, 0, u32::MAX]);
         }
-        assert_eq!(hidden(0x8000_001e, 0), [u32::MAX, 0xff, 0xff, 0]);
+        assert_eq!(cleared_bits(0x8000_001e, 0), [u32::MAX, 0xff, 0xff, 0]);
     }
 
     #[test]
-    fn all_else_is_told() {
+    fn other_leaves_are_unchanged() {
         for (leaf, subleaf) in [
             (0, 0),
             (2, 0),
@@ -89,12 +89,12 @@ mod tests {
             (0x15, 0),
             (0x8000_0001, 0),
         ] {
-            assert_eq!(hidden(leaf, subleaf), [0; 4], "{leaf:#x}");
+            assert_eq!(cleared_bits(leaf, subleaf), [0; 4], "{leaf:#x}");
         }
     }
 
     #[test]
-    fn nothing_is_added() {
+    fn masking_never_sets_bits() {
         let none = CpuidResult {
             eax: 0,
             ebx: 0,
@@ -102,7 +102,7 @@ mod tests {
             edx: 0,
         };
         for leaf in [1, 7, 0xb, 0x1f, 0x8000_001e] {
-            assert_eq!(answer(leaf, 0, none), none);
+            assert_eq!(mask_result(leaf, 0, none), none);
         }
     }
 }

@@ -6,7 +6,7 @@
 //! instructions, for example to read a clock, a `SIGSEGV` handler turns faulting off.
 #![expect(
     unsafe_code,
-    reason = "prctl and signal handlers have no safe form in std"
+    reason = "std has no safe API for prctl or signal handlers"
 )]
 
 use std::cell::Cell;
@@ -16,34 +16,36 @@ use std::sync::OnceLock;
 use libc::{c_int, c_ulong};
 
 /// `arch_prctl` codes that get and set whether `cpuid` is enabled.
-const GET_CPUID: u64 = 0x1011;
-pub(super) const SET_CPUID: u64 = 0x1012;
+const ARCH_GET_CPUID: u64 = 0x1011;
+pub(super) const ARCH_SET_CPUID: u64 = 0x1012;
 
 thread_local! {
-    /// Whether this thread holds a [`Faults`], and whether faulting is currently on.
+    /// Whether this thread holds a [`TrapGuard`].
     static IS_WANTED: Cell<bool> = const { Cell::new(false) };
+    /// Whether faulting is currently on in this thread.
     static IS_ON: Cell<bool> = const { Cell::new(false) };
 }
 
 /// The previous `SIGSEGV` action.
-static FORMER: OnceLock<libc::sigaction> = OnceLock::new();
+static PREVIOUS_ACTION: OnceLock<libc::sigaction> = OnceLock::new();
 
-/// A guard that lets [`renew`] turn faulting on in this thread. A spawned program inherits the
-/// setting but not the handler, so the thread must call [`allow`] before it spawns one.
+/// A guard that lets [`enable`] turn faulting on in this thread. A spawned program inherits the
+/// setting but not the handler, so the thread must call [`disable`] before it spawns one.
 #[derive(Debug)]
-pub(crate) struct Faults(PhantomData<*const ()>);
+pub(crate) struct TrapGuard(PhantomData<*const ()>);
 
-impl Faults {
-    pub(crate) fn begin() -> Self {
-        FORMER.get_or_init(|| {
+impl TrapGuard {
+    /// Creates the guard. The first call in the process installs the `SIGSEGV` handler.
+    pub(crate) fn new() -> Self {
+        PREVIOUS_ACTION.get_or_init(|| {
             // SAFETY: a zeroed `sigaction` is valid, and the handler only makes system calls.
             unsafe {
                 let mut action: libc::sigaction = std::mem::zeroed();
-                let mut former = action;
-                action.sa_sigaction = handle as *const () as usize;
+                let mut previous = action;
+                action.sa_sigaction = on_sigsegv as *const () as usize;
                 action.sa_flags = libc::SA_ONSTACK;
-                libc::sigaction(libc::SIGSEGV, &raw const action, &raw mut former);
-                former
+                libc::sigaction(libc::SIGSEGV, &raw const action, &raw mut previous);
+                previous
             }
         });
         IS_WANTED.set(true);
@@ -51,58 +53,61 @@ impl Faults {
     }
 }
 
-impl Drop for Faults {
+impl Drop for TrapGuard {
     fn drop(&mut self) {
         IS_WANTED.set(false);
-        allow();
+        disable();
     }
 }
 
-/// Turns faulting on if this thread holds a [`Faults`]. Makes no system call if it is already on.
-pub(crate) fn renew() {
+/// Turns faulting on if this thread holds a [`TrapGuard`]. Makes no system call if it is already
+/// on.
+pub(crate) fn enable() {
     if IS_WANTED.get() && !IS_ON.replace(true) {
-        set(libc::PR_TSC_SIGSEGV, 0);
+        set_trap_modes(libc::PR_TSC_SIGSEGV, 0);
     }
 }
 
-/// Turns faulting off until the next [`renew`].
-pub(crate) fn allow() {
+/// Turns faulting off until the next [`enable`].
+pub(crate) fn disable() {
     if IS_ON.replace(false) {
-        set(libc::PR_TSC_ENABLE, 1);
+        set_trap_modes(libc::PR_TSC_ENABLE, 1);
     }
 }
 
-/// Applies both settings. Errors are ignored, because the same calls then fail in the tracees too.
-fn set(time_stamp: c_int, cpuid: u64) {
+/// Sets the `PR_SET_TSC` mode and whether `cpuid` is enabled. Errors are ignored, because the same
+/// calls then fail in the tracees too.
+fn set_trap_modes(tsc_mode: c_int, cpuid_enabled: u64) {
     // SAFETY: all arguments are integers.
     unsafe {
-        libc::prctl(libc::PR_SET_TSC, time_stamp as c_ulong, 0, 0, 0);
-        libc::syscall(libc::SYS_arch_prctl, SET_CPUID, cpuid);
+        libc::prctl(libc::PR_SET_TSC, tsc_mode as c_ulong, 0, 0, 0);
+        libc::syscall(libc::SYS_arch_prctl, ARCH_SET_CPUID, cpuid_enabled);
     }
 }
 
 /// Returns whether faulting is on. Queries the kernel, because a new thread inherits the setting
 /// but not [`IS_ON`].
-fn do_fault() -> bool {
-    let mut time_stamp = libc::PR_TSC_ENABLE;
-    // SAFETY: `time_stamp` is a writable `c_int`, and the other arguments are integers.
+fn is_faulting_enabled() -> bool {
+    let mut tsc_mode = libc::PR_TSC_ENABLE;
+    // SAFETY: `tsc_mode` is a writable `c_int`, and the other arguments are integers.
     unsafe {
-        libc::prctl(libc::PR_GET_TSC, &raw mut time_stamp, 0, 0, 0);
-        time_stamp != libc::PR_TSC_ENABLE || libc::syscall(libc::SYS_arch_prctl, GET_CPUID, 0) == 0
+        libc::prctl(libc::PR_GET_TSC, &raw mut tsc_mode, 0, 0, 0);
+        tsc_mode != libc::PR_TSC_ENABLE
+            || libc::syscall(libc::SYS_arch_prctl, ARCH_GET_CPUID, 0) == 0
     }
 }
 
 /// Handles `SIGSEGV` by turning faulting off, after which the instruction is retried. An unrelated
 /// fault recurs, which restores the previous handler. That handler receives the next occurrence.
-extern "C" fn handle(_signal: c_int) {
-    // SAFETY: the `errno` pointer is valid for this thread, and `former` came from the kernel.
+extern "C" fn on_sigsegv(_signal: c_int) {
+    // SAFETY: the `errno` pointer is valid for this thread, and `previous` came from the kernel.
     unsafe {
         let errno = *libc::__errno_location();
-        if do_fault() {
+        if is_faulting_enabled() {
             IS_ON.set(false);
-            set(libc::PR_TSC_ENABLE, 1);
-        } else if let Some(former) = FORMER.get() {
-            libc::sigaction(libc::SIGSEGV, former, std::ptr::null_mut());
+            set_trap_modes(libc::PR_TSC_ENABLE, 1);
+        } else if let Some(previous) = PREVIOUS_ACTION.get() {
+            libc::sigaction(libc::SIGSEGV, previous, std::ptr::null_mut());
         }
         *libc::__errno_location() = errno;
     }
@@ -111,22 +116,22 @@ extern "C" fn handle(_signal: c_int) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::machine_time::machine_time_ns;
+    use crate::machine_time::host_time_ns;
 
     #[test]
-    fn the_tracer_and_its_new_threads_can_still_use_the_instructions() {
+    fn tracer_threads_can_still_execute_trapped_instructions() {
         let vendor = || std::arch::x86_64::__cpuid(0).ebx;
-        let (known, faults) = (vendor(), Faults::begin());
-        renew();
-        assert!(do_fault() && machine_time_ns() > 0);
-        renew();
-        assert_eq!(vendor(), known);
-        renew();
-        let inherited = std::thread::spawn(move || (machine_time_ns() > 0, vendor()));
-        assert_eq!(inherited.join().ok(), Some((true, known)));
-        renew();
-        drop(faults);
-        renew();
-        assert!(!do_fault());
+        let (expected, guard) = (vendor(), TrapGuard::new());
+        enable();
+        assert!(is_faulting_enabled() && host_time_ns() > 0);
+        enable();
+        assert_eq!(vendor(), expected);
+        enable();
+        let inherited = std::thread::spawn(move || (host_time_ns() > 0, vendor()));
+        assert_eq!(inherited.join().ok(), Some((true, expected)));
+        enable();
+        drop(guard);
+        enable();
+        assert!(!is_faulting_enabled());
     }
 }

@@ -5,50 +5,56 @@ use std::collections::BTreeMap;
 
 use super::registers::Registers;
 use super::{cpuid, faults};
-use crate::memory::Memory;
+use crate::memory::TraceeMemory;
 
 /// Maximum number of cached `cpuid` results. Most leaves ignore the subleaf, so programs pass
 /// arbitrary values for it.
-const MAX_CPUID_ANSWERS: usize = 4096;
+const MAX_CPUID_CACHE_ENTRIES: usize = 4096;
 
-/// Empty, because programs detect x86-64 features with `cpuid`.
+/// Bits to clear in `AT_HWCAP` and `AT_HWCAP2`. There are none, because programs detect x86-64
+/// features with `cpuid`.
 pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [0, 0];
 
 /// After execve, injects an `arch_prctl` call that makes `cpuid` fault. `rdtsc` already faults from
 /// launch. Returns whether the hardware random number generator is hidden.
-pub(crate) fn hide(call: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
-    call(libc::SYS_arch_prctl, [faults::SET_CPUID, 0, 0, 0, 0, 0]) == Some(0)
+pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
+    inject(
+        libc::SYS_arch_prctl,
+        [faults::ARCH_SET_CPUID, 0, 0, 0, 0, 0],
+    ) == Some(0)
 }
 
 /// Emulates `rdtsc`, `rdtscp` and `cpuid`.
 #[derive(Debug, Default)]
-pub(crate) struct Instructions {
+pub(crate) struct InstructionEmulator {
     /// Masked `cpuid` results by leaf and subleaf, cached because the instruction is slow.
-    cpuid: BTreeMap<(u32, u32), CpuidResult>,
+    cpuid_cache: BTreeMap<(u32, u32), CpuidResult>,
 }
 
-impl Instructions {
+impl InstructionEmulator {
     /// Emulates the faulting instruction and returns the new registers, or `None` for other faults.
-    pub(crate) fn answer(
+    pub(crate) fn emulate(
         &mut self,
         mut registers: Registers,
-        memory: Memory,
+        memory: TraceeMemory,
         read_clock_ns: impl FnOnce() -> u64,
     ) -> Option<Registers> {
-        let at = registers.instruction();
-        let code = memory.block(at, 3).or_else(|| memory.block(at, 2))?;
-        let [a, b, c, _] = registers.general();
+        let at = registers.instruction_pointer();
+        let code = memory.read_vec(at, 3).or_else(|| memory.read_vec(at, 2))?;
+        let [a, b, c, _] = registers.general_registers();
         match code[..] {
             [0x0f, 0x31, ..] | [0x0f, 0x01, 0xf9] => {
-                let stamp = read_clock_ns();
-                let processor = code[1] == 0x01;
-                let third = if processor { 0 } else { c };
-                registers.set_general([stamp & 0xffff_ffff, b, third, stamp >> 32]);
-                registers.skip_instruction(if processor { 3 } else { 2 });
+                let tsc = read_clock_ns();
+                let is_rdtscp = code[1] == 0x01;
+                let rcx = if is_rdtscp { 0 } else { c };
+                registers.set_general_registers([tsc & 0xffff_ffff, b, rcx, tsc >> 32]);
+                registers.skip_instruction(if is_rdtscp { 3 } else { 2 });
             }
             [0x0f, 0xa2, ..] => {
-                let shown = self.shown_by_cpuid(a as u32, c as u32);
-                registers.set_general([shown.eax, shown.ebx, shown.ecx, shown.edx].map(u64::from));
+                let masked = self.masked_cpuid(a as u32, c as u32);
+                registers.set_general_registers(
+                    [masked.eax, masked.ebx, masked.ecx, masked.edx].map(u64::from),
+                );
                 registers.skip_instruction(2);
             }
             _ => return None,
@@ -56,13 +62,13 @@ impl Instructions {
         Some(registers)
     }
 
-    fn shown_by_cpuid(&mut self, leaf: u32, subleaf: u32) -> CpuidResult {
-        if self.cpuid.len() > MAX_CPUID_ANSWERS {
-            self.cpuid.clear();
+    fn masked_cpuid(&mut self, leaf: u32, subleaf: u32) -> CpuidResult {
+        if self.cpuid_cache.len() > MAX_CPUID_CACHE_ENTRIES {
+            self.cpuid_cache.clear();
         }
-        *self.cpuid.entry((leaf, subleaf)).or_insert_with(|| {
-            faults::allow();
-            cpuid::answer(leaf, subleaf, __cpuid_count(leaf, subleaf))
+        *self.cpuid_cache.entry((leaf, subleaf)).or_insert_with(|| {
+            faults::disable();
+            cpuid::mask_result(leaf, subleaf, __cpuid_count(leaf, subleaf))
         })
     }
 }

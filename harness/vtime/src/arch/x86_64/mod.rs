@@ -7,12 +7,18 @@ pub(crate) mod page;
 pub(super) mod registers;
 pub(crate) mod sites;
 
+/// `AUDIT_ARCH_X86_64`, which identifies the architecture in seccomp filters.
 pub(crate) const AUDIT_ARCH: u32 = 0xc000_003e;
+/// The index of the `child_tid` argument of `clone`.
 pub(crate) const CHILD_TID_ARG: usize = 3;
-pub(crate) const SYSCALL: [u8; 2] = [0x0f, 0x05];
+/// The encoding of `syscall`.
+pub(crate) const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
+/// The alignment of instructions, in bytes.
 pub(crate) const CODE_ALIGNMENT: usize = 1;
+/// Whether newly written code can run without flushing the instruction cache.
 pub(crate) const IS_CODE_COHERENT: bool = true;
 
+/// Numbers of legacy system calls that newer architectures lack.
 pub(crate) mod legacy {
     pub(crate) use libc::{
         SYS_access, SYS_alarm, SYS_epoll_wait, SYS_getpgrp, SYS_link, SYS_lstat, SYS_open,

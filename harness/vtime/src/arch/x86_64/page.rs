@@ -3,10 +3,11 @@
 /// Address of the page, below all other mappings.
 pub(crate) const ADDRESS: u64 = 0x20000;
 
+/// The page's machine code, assembled from `page.S`.
 pub(crate) const CODE: &[u8] = include_bytes!("page.bin");
 
 /// System calls that the page's code can make without a ptrace stop.
-pub(crate) const FREE_CALLS: &[i64] = &[
+pub(crate) const UNTRAPPED_SYSCALLS: &[i64] = &[
     libc::SYS_read,
     libc::SYS_poll,
     libc::SYS_epoll_wait,
@@ -18,10 +19,11 @@ pub(crate) const FREE_CALLS: &[i64] = &[
 /// Prefix of the vDSO's symbol names.
 pub(crate) const VDSO_PREFIX: &[u8] = b"__vdso_";
 
+/// The length of the jump that overwrites a vDSO function.
 pub(crate) const REDIRECT_BYTES: usize = 8;
 
 /// Returns the code that overwrites a vDSO function: `mov eax, entry; jmp rax`.
-pub(crate) fn redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
+pub(crate) fn encode_vdso_redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
     let [a, b, c, d, ..] = entry.to_le_bytes();
     [0xb8, a, b, c, d, 0xff, 0xe0, 0x90]
 }

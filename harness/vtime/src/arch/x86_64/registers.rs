@@ -1,40 +1,47 @@
 //! The registers of a stopped thread.
-#![expect(unsafe_code, reason = "libc's structure has no default")]
+#![expect(
+    unsafe_code,
+    reason = "`user_regs_struct` does not implement `Default`"
+)]
 
 use std::io;
 
 use libc::user_regs_struct;
 
-use super::SYSCALL;
-use crate::memory::Memory;
-use crate::raw::trace::{Tid, ask};
+use super::SYSCALL_INSTRUCTION;
+use crate::memory::TraceeMemory;
+use crate::raw::trace::{Tid, ptrace};
 
 /// The registers of a stopped tracee, with accessors for the system call ABI.
 #[derive(Clone, Copy)]
 pub(crate) struct Registers(user_regs_struct);
 
 impl Registers {
+    /// Reads the registers of a stopped tracee with `PTRACE_GETREGS`.
     pub(crate) fn read(tid: Tid) -> io::Result<Self> {
         // SAFETY: an all-zero register set is a valid value, and the kernel fills it.
-        let mut all: user_regs_struct = unsafe { std::mem::zeroed() };
-        ask(libc::PTRACE_GETREGS, tid, 0, (&raw mut all) as usize)?;
-        Ok(Self(all))
+        let mut registers: user_regs_struct = unsafe { std::mem::zeroed() };
+        ptrace(libc::PTRACE_GETREGS, tid, 0, (&raw mut registers) as usize)?;
+        Ok(Self(registers))
     }
 
+    /// Writes the registers to a stopped tracee with `PTRACE_SETREGS`.
     pub(crate) fn write(&self, tid: Tid) -> io::Result<()> {
-        ask(libc::PTRACE_SETREGS, tid, 0, (&raw const self.0) as usize)
+        ptrace(libc::PTRACE_SETREGS, tid, 0, (&raw const self.0) as usize)
     }
 
     /// Returns the number of the system call that the tracee is entering.
-    pub(crate) fn call(&self) -> i64 {
+    pub(crate) fn syscall_number(&self) -> i64 {
         self.0.orig_rax.cast_signed()
     }
 
+    /// Returns the system call argument at `index`, which must be below 6.
     pub(crate) fn arg(&self, index: usize) -> u64 {
         let r = &self.0;
         [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9][index]
     }
 
+    /// Sets the system call argument at `index`, which must be below 6.
     pub(crate) fn set_arg(&mut self, index: usize, value: u64) {
         let r = &mut self.0;
         *[
@@ -48,67 +55,73 @@ impl Registers {
     }
 
     /// Replaces the system call that the tracee is entering with system call `number`.
-    pub(crate) fn set_call(&mut self, number: i64) {
+    pub(crate) fn set_syscall_number(&mut self, number: i64) {
         self.0.orig_rax = number.cast_unsigned();
         self.0.rax = number.cast_unsigned();
     }
 
-    pub(crate) fn result(&self) -> i64 {
+    /// Returns the return value of a completed system call.
+    pub(crate) fn return_value(&self) -> i64 {
         self.0.rax.cast_signed()
     }
 
     /// Skips the system call and sets its return value.
-    pub(crate) fn set_result(&mut self, value: i64) {
+    pub(crate) fn skip_syscall(&mut self, value: i64) {
         self.0.orig_rax = u64::MAX;
         self.0.rax = value.cast_unsigned();
     }
 
     /// Overwrites the return value of a completed system call.
-    pub(crate) fn replace_result(&mut self, value: i64) {
+    pub(crate) fn set_return_value(&mut self, value: i64) {
         self.0.rax = value.cast_unsigned();
     }
 
     /// Returns whether the signal that stopped the tracee interrupted its system call before it
     /// made any progress.
-    pub(crate) fn was_interrupted(&self, _memory: Memory) -> bool {
-        self.result() < 0
+    pub(crate) fn was_interrupted(&self, _memory: TraceeMemory) -> bool {
+        self.return_value() < 0
     }
 
     /// Rewinds to the `syscall` instruction, so that the tracee executes system call `number` when
     /// it resumes.
-    pub(crate) fn redo(&mut self, number: i64) {
-        self.call_from(self.0.rip - SYSCALL.len() as u64, number);
+    pub(crate) fn restart_syscall(&mut self, number: i64) {
+        self.prepare_syscall(self.0.rip - SYSCALL_INSTRUCTION.len() as u64, number);
     }
 
+    /// Returns `rsp`.
     pub(crate) fn stack_pointer(&self) -> u64 {
         self.0.rsp
     }
 
-    pub(crate) fn set_stack_pointer(&mut self, at: u64) {
-        self.0.rsp = at;
+    /// Sets `rsp`.
+    pub(crate) fn set_stack_pointer(&mut self, address: u64) {
+        self.0.rsp = address;
     }
 
-    pub(crate) fn instruction(&self) -> u64 {
+    /// Returns `rip`.
+    pub(crate) fn instruction_pointer(&self) -> u64 {
         self.0.rip
     }
 
     /// Abandons the current system call, if any, and sets up system call `number` to run from the
-    /// instruction at `at`.
-    pub(crate) fn call_from(&mut self, at: u64, number: i64) {
-        self.0.rip = at;
+    /// instruction at `address`.
+    pub(crate) fn prepare_syscall(&mut self, address: u64, number: i64) {
+        self.0.rip = address;
         self.0.orig_rax = u64::MAX;
         self.0.rax = number.cast_unsigned();
     }
 
     /// Returns `rax`, `rbx`, `rcx` and `rdx`.
-    pub(super) fn general(&self) -> [u64; 4] {
+    pub(super) fn general_registers(&self) -> [u64; 4] {
         [self.0.rax, self.0.rbx, self.0.rcx, self.0.rdx]
     }
 
-    pub(super) fn set_general(&mut self, [a, b, c, d]: [u64; 4]) {
+    /// Sets `rax`, `rbx`, `rcx` and `rdx`.
+    pub(super) fn set_general_registers(&mut self, [a, b, c, d]: [u64; 4]) {
         (self.0.rax, self.0.rbx, self.0.rcx, self.0.rdx) = (a, b, c, d);
     }
 
+    /// Advances `rip` past an instruction of `length` bytes.
     pub(super) fn skip_instruction(&mut self, length: u64) {
         self.0.rip += length;
     }

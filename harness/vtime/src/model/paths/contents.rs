@@ -4,9 +4,9 @@
 
 use std::fmt::Write;
 
-use super::Shown;
+use super::ProcView;
 use crate::arch::cpuinfo;
-use crate::model::clock::{MONOTONIC_NS, WALL_NS};
+use crate::model::clock::{MONOTONIC_START_NS, WALL_CLOCK_START_NS};
 
 /// Total memory, as also reported by `sysinfo`.
 pub(crate) const MEMORY_BYTES: u64 = 8 << 30;
@@ -22,39 +22,39 @@ const RESIDENT_BYTES: u64 = 20_000 * KIB;
 const VIRTUAL_BYTES: u64 = 100_000 * KIB;
 
 /// The CPU frequency, in kHz.
-const KHZ: u64 = 2_000_000;
+const CPU_FREQUENCY_KHZ: u64 = 2_000_000;
 
 /// Pressure stall information (PSI) that reports no stalls.
 pub(super) const PRESSURE: &str = "some avg10=0.00 avg60=0.00 avg300=0.00 total=0\n\
                                    full avg10=0.00 avg60=0.00 avg300=0.00 total=0\n";
 
 /// Returns the stub for a file directly under `/proc`, if there is one.
-pub(super) fn of_machine(parts: &[&str], shown: &Shown) -> Option<String> {
+pub(super) fn proc_stub(parts: &[&str], view: &ProcView) -> Option<String> {
     let [name] = parts else {
         return None;
     };
     match *name {
-        "meminfo" => Some(memory()),
-        "stat" => Some(processor_times(shown.cpus)),
+        "meminfo" => Some(meminfo()),
+        "stat" => Some(proc_stat(view.cpus)),
         "uptime" => {
-            let seconds = shown.monotonic_ns / SECOND_NS;
-            let hundredths = shown.monotonic_ns % SECOND_NS / 10_000_000;
-            let idle = seconds * u64::from(shown.cpus.max(1));
+            let seconds = view.monotonic_ns / SECOND_NS;
+            let hundredths = view.monotonic_ns % SECOND_NS / 10_000_000;
+            let idle = seconds * u64::from(view.cpus.max(1));
             Some(format!("{seconds}.{hundredths:02} {idle}.00\n"))
         }
-        "loadavg" => Some(format!("0.00 0.00 0.00 1/100 {}\n", shown.process)),
+        "loadavg" => Some(format!("0.00 0.00 0.00 1/100 {}\n", view.process)),
         "cpuinfo" => Some(
-            (0..shown.cpus.max(1))
-                .map(|cpu| cpuinfo(cpu, shown.cpus.max(1), KHZ / 1000))
+            (0..view.cpus.max(1))
+                .map(|cpu| cpuinfo(cpu, view.cpus.max(1), CPU_FREQUENCY_KHZ / 1000))
                 .collect(),
         ),
-        "vmstat" => Some(virtual_memory()),
+        "vmstat" => Some(vmstat()),
         _ => None,
     }
 }
 
 /// Returns the stub for a file under `/proc/sys`, if there is one.
-pub(super) fn of_kernel(parts: &[&str]) -> Option<String> {
+pub(super) fn sysctl_stub(parts: &[&str]) -> Option<String> {
     let text = match parts {
         ["kernel", "random", "boot_id"] => "00000000-0000-4000-8000-000000000000\n",
         ["kernel", "random", "entropy_avail"] => "256\n",
@@ -64,7 +64,7 @@ pub(super) fn of_kernel(parts: &[&str]) -> Option<String> {
     Some(text.to_owned())
 }
 
-fn memory() -> String {
+fn meminfo() -> String {
     let (total, free) = (MEMORY_BYTES / KIB, FREE_BYTES / KIB);
     let lines = [
         ("MemTotal", total),
@@ -112,15 +112,15 @@ fn memory() -> String {
 }
 
 /// Generates `/proc/stat`. Every CPU was idle from boot until the start of the simulation.
-fn processor_times(cpus: u32) -> String {
+fn proc_stat(cpus: u32) -> String {
     let cpus = cpus.max(1);
-    let idle = MONOTONIC_NS / SECOND_NS * 100;
+    let idle = MONOTONIC_START_NS / SECOND_NS * 100;
     let all = idle * u64::from(cpus);
     let mut text = format!("cpu  0 0 0 {all} 0 0 0 0 0 0\n");
     for cpu in 0..cpus {
         let _infallible = writeln!(text, "cpu{cpu} 0 0 0 {idle} 0 0 0 0 0 0");
     }
-    let booted = (WALL_NS - MONOTONIC_NS) / SECOND_NS;
+    let booted = (WALL_CLOCK_START_NS - MONOTONIC_START_NS) / SECOND_NS;
     let _infallible = write!(
         text,
         "intr 0\nctxt 0\nbtime {booted}\nprocesses 100\nprocs_running 1\nprocs_blocked 0\n\
@@ -129,7 +129,7 @@ fn processor_times(cpus: u32) -> String {
     text
 }
 
-fn virtual_memory() -> String {
+fn vmstat() -> String {
     let free = FREE_BYTES / PAGE_BYTES;
     format!(
         "nr_free_pages {free}\nnr_inactive_anon 0\nnr_active_anon {}\nnr_inactive_file 0\n\
@@ -140,18 +140,18 @@ fn virtual_memory() -> String {
 }
 
 /// Returns the stub for a file under `/sys/devices/system/cpu`, if there is one.
-pub(super) fn of_processors(parts: &[&str], cpus: u32) -> Option<String> {
+pub(super) fn cpu_stub(parts: &[&str], cpus: u32) -> Option<String> {
     match parts {
         ["online" | "possible" | "present"] if cpus <= 1 => Some("0\n".to_owned()),
         ["online" | "possible" | "present"] => Some(format!("0-{}\n", cpus - 1)),
-        [_, "cpufreq", name] if name.ends_with("_freq") => Some(format!("{KHZ}\n")),
+        [_, "cpufreq", name] if name.ends_with("_freq") => Some(format!("{CPU_FREQUENCY_KHZ}\n")),
         _ => None,
     }
 }
 
 /// Returns the stub for a cgroup file that reports usage. Limit files are not stubbed.
-pub(super) fn of_group(groups: &[&str], name: &str, shown: &Shown) -> Option<String> {
-    let is_first_version = groups.first().is_some_and(|group| group.starts_with("cpu"));
+pub(super) fn cgroup_stub(groups: &[&str], name: &str, view: &ProcView) -> Option<String> {
+    let is_cgroup_v1 = groups.first().is_some_and(|group| group.starts_with("cpu"));
     let text = match name {
         "memory.current"
         | "memory.usage_in_bytes"
@@ -159,12 +159,12 @@ pub(super) fn of_group(groups: &[&str], name: &str, shown: &Shown) -> Option<Str
         | "memory.max_usage_in_bytes" => format!("{RESIDENT_BYTES}\n"),
         "memory.swap.current" => "0\n".to_owned(),
         "memory.stat" => format!("anon {RESIDENT_BYTES}\nfile 0\nkernel 0\nshmem 0\n"),
-        "cpu.stat" if is_first_version => "nr_periods 0\nnr_throttled 0\nthrottled_time 0\n".into(),
+        "cpu.stat" if is_cgroup_v1 => "nr_periods 0\nnr_throttled 0\nthrottled_time 0\n".into(),
         "cpu.stat" => "usage_usec 0\nuser_usec 0\nsystem_usec 0\nnr_periods 0\nnr_throttled 0\n\
                        throttled_usec 0\nnr_bursts 0\nburst_usec 0\n"
             .into(),
         "cpuacct.usage" | "cpuacct.usage_user" | "cpuacct.usage_sys" => "0\n".to_owned(),
-        "cpuacct.usage_percpu" => "0 ".repeat(shown.cpus.max(1) as usize) + "\n",
+        "cpuacct.usage_percpu" => "0 ".repeat(view.cpus.max(1) as usize) + "\n",
         "cpuacct.stat" => "user 0\nsystem 0\n".to_owned(),
         "pids.current" => "1\n".to_owned(),
         "cpu.pressure" | "memory.pressure" | "io.pressure" => PRESSURE.to_owned(),
@@ -174,14 +174,15 @@ pub(super) fn of_group(groups: &[&str], name: &str, shown: &Shown) -> Option<Str
 }
 
 /// Returns the stub for a file in the `/proc` directory of a process or thread, if there is one.
-pub(super) fn of_process(name: &str, id: i32, shown: &Shown) -> Option<String> {
+pub(super) fn process_stub(name: &str, id: i32, view: &ProcView) -> Option<String> {
     let resident = RESIDENT_BYTES / PAGE_BYTES;
     let size = VIRTUAL_BYTES / PAGE_BYTES;
     let text = match name {
-        "stat" => one_line(id, shown),
-        "status" => status(id, shown),
+        "stat" => process_stat(id, view),
+        "status" => process_status(id, view),
         "statm" => format!("{size} {resident} 500 100 0 {resident} 0\n"),
-        // The JVM reads this file. The time that takes must not depend on the host or the sandbox.
+        // The JVM reads this file. The time that it takes to do so must not depend on the host or
+        // the sandbox.
         "mountinfo" => "1 1 0:1 / / rw - rootfs rootfs rw\n".to_owned(),
         "schedstat" => "0 0 1\n".to_owned(),
         "sched" => format!(
@@ -203,14 +204,14 @@ pub(super) fn of_process(name: &str, id: i32, shown: &Shown) -> Option<String> {
 }
 
 /// Generates the 52 fields of `/proc/PID/stat`. Addresses are 0, as for an unprivileged reader.
-fn one_line(id: i32, shown: &Shown) -> String {
-    let parent = if id == shown.process || id == shown.thread {
-        shown.parent
+fn process_stat(id: i32, view: &ProcView) -> String {
+    let parent = if id == view.process || id == view.thread {
+        view.parent
     } else {
         1
     };
-    let session = shown.process;
-    let started = MONOTONIC_NS / SECOND_NS * 100;
+    let session = view.process;
+    let started = MONOTONIC_START_NS / SECOND_NS * 100;
     let resident = RESIDENT_BYTES / PAGE_BYTES;
     format!(
         "{id} (node) R {parent} {session} {session} 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 1 0 \
@@ -219,19 +220,15 @@ fn one_line(id: i32, shown: &Shown) -> String {
     )
 }
 
-fn status(id: i32, shown: &Shown) -> String {
-    let parent = if id == shown.process || id == shown.thread {
-        shown.parent
+fn process_status(id: i32, view: &ProcView) -> String {
+    let parent = if id == view.process || id == view.thread {
+        view.parent
     } else {
         1
     };
-    let group = if id == shown.thread {
-        shown.process
-    } else {
-        id
-    };
+    let group = if id == view.thread { view.process } else { id };
     let (size, resident) = (VIRTUAL_BYTES / KIB, RESIDENT_BYTES / KIB);
-    let cpus = shown.cpus.clamp(1, 64);
+    let cpus = view.cpus.clamp(1, 64);
     let mask = u64::MAX >> (64 - cpus);
     let list = if cpus == 1 {
         "0".to_owned()

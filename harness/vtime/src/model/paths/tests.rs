@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::contents::{FREE_BYTES, MEMORY_BYTES};
 use super::*;
 
-const SHOWN: Shown = Shown {
+const VIEW: ProcView = ProcView {
     cpus: 4,
     monotonic_ns: 1_002_340_000_000,
     process: 10_000,
@@ -14,27 +14,29 @@ const SHOWN: Shown = Shown {
 };
 
 /// Maps the virtual IDs 10000 to 10009 to real IDs.
-fn to_real(shown: i32) -> Option<i32> {
-    (10_000..10_010).contains(&shown).then_some(shown - 9_300)
+fn to_real(virtual_id: i32) -> Option<i32> {
+    (10_000..10_010)
+        .contains(&virtual_id)
+        .then_some(virtual_id - 9_300)
 }
 
-fn of(path: &str) -> StandIn {
-    stand_in(path.as_bytes(), &SHOWN, to_real)
+fn replacement(path: &str) -> Replacement {
+    find_replacement(path.as_bytes(), &VIEW, to_real)
 }
 
 fn content(path: &str) -> String {
-    match of(path) {
-        StandIn::Content(bytes) => String::from_utf8(bytes).expect("text"),
+    match replacement(path) {
+        Replacement::Content(bytes) => String::from_utf8(bytes).expect("text"),
         other => panic!("{path}: {other:?}"),
     }
 }
 
-fn path(text: &str) -> StandIn {
-    StandIn::Path(text.as_bytes().to_vec())
+fn path(text: &str) -> Replacement {
+    Replacement::Path(text.as_bytes().to_vec())
 }
 
 #[test]
-fn memory_is_what_sysinfo_says() {
+fn meminfo_matches_sysinfo() {
     let text = content("/proc/meminfo");
     let bytes = |name: &str| {
         let line = text
@@ -53,7 +55,7 @@ fn memory_is_what_sysinfo_says() {
 }
 
 #[test]
-fn processors_are_as_many_as_are_visible() {
+fn reports_visible_cpu_count() {
     for name in ["online", "possible", "present"] {
         assert_eq!(content(&format!("/sys/devices/system/cpu/{name}")), "0-3\n");
     }
@@ -66,9 +68,9 @@ fn processors_are_as_many_as_are_visible() {
             .count(),
         4
     );
-    let one = Shown { cpus: 1, ..SHOWN };
-    let online = stand_in(b"/sys/devices/system/cpu/online", &one, to_real);
-    assert_eq!(online, StandIn::Content(b"0\n".to_vec()));
+    let one = ProcView { cpus: 1, ..VIEW };
+    let online = find_replacement(b"/sys/devices/system/cpu/online", &one, to_real);
+    assert_eq!(online, Replacement::Content(b"0\n".to_vec()));
     assert_eq!(
         content("/sys/devices/system/cpu/cpu2/cpufreq/scaling_cur_freq"),
         "2000000\n"
@@ -76,7 +78,7 @@ fn processors_are_as_many_as_are_visible() {
 }
 
 #[test]
-fn the_machine_is_quiet_and_its_clock_is_the_virtual_one() {
+fn reports_idle_machine_and_virtual_uptime() {
     assert_eq!(content("/proc/uptime"), "1002.34 4008.00\n");
     assert_eq!(content("/proc/loadavg"), "0.00 0.00 0.00 1/100 10000\n");
     assert!(content("/proc/stat").contains("\nbtime 1704066200\n"));
@@ -88,7 +90,7 @@ fn the_machine_is_quiet_and_its_clock_is_the_virtual_one() {
 }
 
 #[test]
-fn a_process_sees_its_virtual_ids() {
+fn process_files_contain_virtual_ids() {
     let stat = content("/proc/self/stat");
     assert!(stat.starts_with("10000 (node) R 1 10000 10000 0 -1 "));
     let fields: Vec<&str> = stat.trim_end().split(' ').collect();
@@ -106,7 +108,7 @@ fn a_process_sees_its_virtual_ids() {
 }
 
 #[test]
-fn threads_and_other_processes_have_theirs() {
+fn stubs_threads_and_other_processes() {
     assert!(content("/proc/10005/stat").starts_with("10005 (node) R 1 "));
     assert!(content("/proc/self/task/10003/stat").starts_with("10003 (node) "));
     assert!(content("/proc/10000/task/10003/schedstat").starts_with("0 0 "));
@@ -115,22 +117,22 @@ fn threads_and_other_processes_have_theirs() {
 }
 
 #[test]
-fn ids_in_paths_are_replaced_by_the_real_ones() {
-    assert_eq!(of("/proc/10000/maps"), path("/proc/700/maps"));
-    assert_eq!(of("/proc/10000"), path("/proc/700"));
+fn translates_virtual_ids_in_paths() {
+    assert_eq!(replacement("/proc/10000/maps"), path("/proc/700/maps"));
+    assert_eq!(replacement("/proc/10000"), path("/proc/700"));
     assert_eq!(
-        of("/proc/self/task/10003/comm"),
+        replacement("/proc/self/task/10003/comm"),
         path("/proc/self/task/703/comm")
     );
     assert_eq!(
-        of("/proc/10000/task/10003/comm"),
+        replacement("/proc/10000/task/10003/comm"),
         path("/proc/700/task/703/comm")
     );
-    assert_eq!(of("/proc/10002/fd/3"), path("/proc/702/fd/3"));
+    assert_eq!(replacement("/proc/10002/fd/3"), path("/proc/702/fd/3"));
 }
 
 #[test]
-fn all_else_is_kept() {
+fn keeps_other_paths() {
     for path in [
         "/proc/self/maps",
         "/proc/self/exe",
@@ -152,13 +154,16 @@ fn all_else_is_kept() {
         "/etc/hosts",
         "",
     ] {
-        assert_eq!(of(path), StandIn::Keep, "{path}");
+        assert_eq!(replacement(path), Replacement::Keep, "{path}");
     }
-    assert_eq!(stand_in(b"/proc/\xff", &SHOWN, to_real), StandIn::Keep);
+    assert_eq!(
+        find_replacement(b"/proc/\xff", &VIEW, to_real),
+        Replacement::Keep
+    );
 }
 
 #[test]
-fn groups_hide_what_moves() {
+fn cgroup_usage_is_constant() {
     assert_eq!(content("/sys/fs/cgroup/memory.current"), "20480000\n");
     assert_eq!(
         content("/sys/fs/cgroup/memory/a/b/memory.usage_in_bytes"),
@@ -174,14 +179,17 @@ fn groups_hide_what_moves() {
 }
 
 #[test]
-fn chance_in_files_is_not_the_machines() {
-    assert_eq!(of("/proc/sys/kernel/random/uuid"), StandIn::Uuid);
+fn stubs_uuid_and_boot_id() {
+    assert_eq!(
+        replacement("/proc/sys/kernel/random/uuid"),
+        Replacement::Uuid
+    );
     assert_eq!(content("/proc/sys/kernel/random/boot_id").len(), 37);
 }
 
 proptest! {
     #[test]
-    fn no_path_is_too_strange(
+    fn arbitrary_paths_do_not_panic(
         parts in prop::collection::vec(
             prop_oneof![
                 Just("proc".to_owned()), Just("self".to_owned()), Just("task".to_owned()),
@@ -192,8 +200,8 @@ proptest! {
         cpus in 0u32..200,
     ) {
         let path = format!("/{}", parts.join("/"));
-        let found = stand_in(path.as_bytes(), &Shown { cpus, ..SHOWN }, to_real);
-        if let StandIn::Path(bytes) = found {
+        let found = find_replacement(path.as_bytes(), &ProcView { cpus, ..VIEW }, to_real);
+        if let Replacement::Path(bytes) = found {
             prop_assert!(bytes.starts_with(b"/proc/"));
         }
     }

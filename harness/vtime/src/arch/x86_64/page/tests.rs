@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
-use crate::arch::tests::run;
-use crate::image::page::{Moment, build};
+use crate::arch::tests::run_tool;
+use crate::image::page::{PageState, build};
 
 /// A C program that maps the page from a file, calls its functions and prints the results.
-const CALLER: &str = r#"
+const CALLER_SOURCE: &str = r#"
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -41,29 +41,30 @@ int main(int argc, char **argv) {
 "#;
 
 #[test]
-fn its_functions_answer_as_the_real_ones_would() {
+fn page_functions_behave_like_the_vdso() {
     let directory = tempfile::tempdir().expect("a directory");
-    let at = |name: &str| directory.path().join(name);
-    std::fs::write(at("caller.c"), CALLER).expect("the source");
+    let path = |name: &str| directory.path().join(name);
+    std::fs::write(path("caller.c"), CALLER_SOURCE).expect("failed to write the source");
     let bases =
         std::array::from_fn(|clock| 1_700_000_000_000_000_000 + clock as u64 * 1_000_000_000);
-    let moment = Moment {
+    let moment = PageState {
         local_ns: 500_000_000,
         limit_ns: 500_012_000,
-        ..Moment::default()
+        ..PageState::default()
     };
-    std::fs::write(at("page"), &build(moment, &bases)[..]).expect("the page");
+    std::fs::write(path("page"), &build(moment, &bases)[..]).expect("failed to write the page");
     let mut cc = Command::new("cc");
-    if run(cc
-        .arg("-O1")
-        .arg(at("caller.c"))
-        .arg("-o")
-        .arg(at("caller")))
+    if run_tool(
+        cc.arg("-O1")
+            .arg(path("caller.c"))
+            .arg("-o")
+            .arg(path("caller")),
+    )
     .is_none()
     {
         return;
     }
-    let output = run(Command::new(at("caller")).arg(at("page"))).expect("it runs");
+    let output = run_tool(Command::new(path("caller")).arg(path("page"))).expect("failed to run");
     let expected = "0 0 1700000000.500001000\n\
                     1 0 1700000001.500002000\n\
                     4 0 1700000004.500003000\n\
